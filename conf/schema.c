@@ -181,6 +181,13 @@ static void refuse_key(const ConfNode *child, const ConfEntry *members, const ch
                         *path ? ": " : "", child->key, known->str);
 }
 
+static void refuse_missing_key(const ConfNode *node, const ConfEntry *member, const char *path,
+                               GError **error)
+{
+    conf_node_error(node, error, "%s%sthe key \"%s\" is missing", path, *path ? ": " : "",
+                    member->name);
+}
+
 static ConfNode *find_child(const ConfNode *mapping, const char *key)
 {
     PTR_EACH (ConfNode, child, mapping->children)
@@ -206,8 +213,7 @@ static gboolean apply_mapping(ConfNode *node, const ConfEntry *members, const ch
         if (find_child(node, members->name))
             continue;
         if (members->required) {
-            conf_node_error(node, error, "%s%sthe key \"%s\" is missing", path,
-                            *path ? ": " : "", members->name);
+            refuse_missing_key(node, members, path, error);
             return FALSE;
         }
         g_ptr_array_add(node->children, make_default(members, node));
@@ -285,6 +291,63 @@ gboolean conf_schema_apply(ConfNode *root, const ConfEntry *members, GError **er
 {
     const ConfEntry top = {"", CONF_MAPPING, .members = members};
     return apply(root, &top, "", error);
+}
+
+static gboolean apply_all(ConfNode *node, const ConfEntry *entry, const char *path,
+                          GPtrArray *mistakes);
+
+static void apply_all_members(ConfNode *node, const ConfEntry *members, const char *path,
+                              GPtrArray *mistakes)
+{
+    PTR_EACH (ConfNode, child, node->children) {
+        const ConfEntry *entry = find_entry(members, child->key);
+        if (!entry) {
+            g_autoptr(GError) error = NULL;
+            refuse_key(child, members, path, &error);
+            g_ptr_array_add(mistakes, g_strdup(error->message));
+            continue;
+        }
+
+        g_autofree char *below = g_strjoin(*path ? "." : "", path, child->key, NULL);
+        const gboolean valid = apply_all(child, entry, below, mistakes);
+        if (!valid && entry->type == CONF_MAPPING) {
+            node->children->pdata[EACH_INDEX(child)] = make_default(entry, node);
+            conf_node_free(child);
+        }
+    }
+
+    for (; members->name; members++) {
+        if (find_child(node, members->name))
+            continue;
+
+        if (members->required) {
+            g_autoptr(GError) error = NULL;
+            refuse_missing_key(node, members, path, &error);
+            g_ptr_array_add(mistakes, g_strdup(error->message));
+        }
+        g_ptr_array_add(node->children, make_default(members, node));
+    }
+}
+
+static gboolean apply_all(ConfNode *node, const ConfEntry *entry, const char *path,
+                          GPtrArray *mistakes)
+{
+    const guint before = mistakes->len;
+    g_autoptr(GError) error = NULL;
+
+    if (entry->type == CONF_MAPPING)
+        fill_empty(node, CONF_NODE_MAPPING);
+    if (entry->type == CONF_MAPPING && node->kind == CONF_NODE_MAPPING)
+        apply_all_members(node, entry->members, path, mistakes);
+    else if (!apply(node, entry, path, &error))
+        g_ptr_array_add(mistakes, g_strdup(error->message));
+    return mistakes->len == before;
+}
+
+void conf_schema_apply_all(ConfNode *root, const ConfEntry *members, GPtrArray *mistakes)
+{
+    const ConfEntry top = {"", CONF_MAPPING, .members = members};
+    (void)apply_all(root, &top, "", mistakes);
 }
 
 void conf_drop_with_warning(ConfNode *parent, guint index, GError *why, GPtrArray *warnings)

@@ -47,6 +47,11 @@ struct ConfEntry {
 /* Validates a tree as a mapping with these members, and fills in the defaults. */
 gboolean conf_schema_apply(ConfNode *root, const ConfEntry *members, GError **error);
 
+/* Like conf_schema_apply(), but goes on after a mistake, and adds each one's message (to be
+ * g_freed) to mistakes. If root is a mapping, it then has all members; an inner mapping with a
+ * mistake is replaced by its default, and other wrong values stay. */
+void conf_schema_apply_all(ConfNode *root, const ConfEntry *members, GPtrArray *mistakes);
+
 /* Removes unknown keys from a tree before validation, since the file may be from another
  * release. Adds a line (to be g_freed) to warnings for each. */
 void conf_schema_prune(ConfNode *root, const ConfEntry *members, GPtrArray *warnings);

@@ -1,7 +1,9 @@
 #include "conf/installer/answers.h"
 
 #include "backend/base/each.h"
+#include "backend/base/error.h"
 #include "backend/base/size.h"
+#include "backend/base/text.h"
 #include "backend/base/text_file.h"
 #include "backend/wire/values/ssh_key.h"
 
@@ -244,7 +246,16 @@ static const ConfEntry answer_keys[] = {
 
 /* ---- secrets, and rules between keys ---- */
 
-static gboolean check_companions(const ConfNode *answers, GError **error)
+G_GNUC_PRINTF(3, 4)
+static void add_mistake(GPtrArray *mistakes, const ConfNode *node, const char *format, ...)
+{
+    g_autofree char *text = TEXT_FROM_ARGUMENTS(format);
+    g_autoptr(GError) error = NULL;
+    conf_node_error(node, &error, "%s", text);
+    g_ptr_array_add(mistakes, g_strdup(error->message));
+}
+
+static void check_companions(const ConfNode *answers, GPtrArray *mistakes)
 {
     static const struct {
         const char *section, *key, *needs;
@@ -259,42 +270,37 @@ static gboolean check_companions(const ConfNode *answers, GError **error)
             rules[i].section ? conf_member(answers, rules[i].section) : answers;
         const ConfNode *node = conf_member(section, rules[i].key);
         if (node->given && !conf_member(section, rules[i].needs)->given)
-            return conf_node_fail(node, error, "\"%s\" needs the key \"%s\" beside it",
-                                  rules[i].key, rules[i].needs);
+            add_mistake(mistakes, node, "\"%s\" needs the key \"%s\" beside it", rules[i].key,
+                        rules[i].needs);
     }
-    return TRUE;
 }
 
-static gboolean check_root(const ConfNode *root, GError **error)
+static void check_root(const ConfNode *root, GPtrArray *mistakes)
 {
     const ConfNode *hash = conf_member(root, "password_hash");
     const ConfNode *keys = conf_member(root, "ssh_keys");
 
-    if (!hash->given && conf_length(keys) == 0)
-        return conf_node_fail(root, error,
-                              "root: nobody could log in: give password_hash or ssh_keys");
+    if (root->given && !hash->given && conf_length(keys) == 0)
+        add_mistake(mistakes, root,
+                    "root: nobody could log in: give password_hash or ssh_keys");
     if (hash->given && !is_password_hash(hash->text))
-        return conf_node_fail(
-            hash, error,
-            "root.password_hash: expected the whole output of 'openssl passwd -6'");
+        add_mistake(mistakes, hash,
+                    "root.password_hash: expected the whole output of 'openssl passwd -6'");
 
     PTR_EACH (const ConfNode, key, keys->children) {
         g_autoptr(GError) failure = NULL;
         if (!ssh_key_check(key->text, &failure))
-            return conf_node_fail(key, error, "root.ssh_keys[%u]: %s", EACH_INDEX(key),
-                                  failure->message);
+            add_mistake(mistakes, key, "root.ssh_keys[%u]: %s", EACH_INDEX(key),
+                        failure->message);
     }
-    return TRUE;
 }
 
-static gboolean check_distinct(const ConfNode *list, const char *path, GError **error)
+static void check_distinct(const ConfNode *list, const char *path, GPtrArray *mistakes)
 {
     PTR_EACH (const ConfNode, item, list->children)
         for (guint i = 0; i < EACH_INDEX(item); i++)
             if (g_ascii_strcasecmp(item->text, conf_item(list, i)->text) == 0)
-                return conf_node_fail(item, error, "%s: \"%s\" is named twice", path,
-                                      item->text);
-    return TRUE;
+                add_mistake(mistakes, item, "%s: \"%s\" is named twice", path, item->text);
 }
 
 static bool can_be_gateway(const char *gateway_text, const char *own_text)
@@ -317,7 +323,7 @@ static bool can_be_gateway(const char *gateway_text, const char *own_text)
     return common >= own.prefix || matches("^(?i)fe80:", gateway_text);
 }
 
-static gboolean check_network(const ConfNode *network, GError **error)
+static void check_network(const ConfNode *network, GPtrArray *mistakes)
 {
     const ConfNode *ports = conf_member(network, "ports");
     const ConfNode *bond = conf_member(network, "bond");
@@ -325,63 +331,63 @@ static gboolean check_network(const ConfNode *network, GError **error)
     const char *address = conf_string(network, "address");
 
     if (bond->given && conf_length(ports) < 2)
-        return conf_node_fail(bond, error, "network.bond: a bond needs two or more ports");
+        add_mistake(mistakes, bond, "network.bond: a bond needs two or more ports");
 
     if (gateway->given && g_str_equal(address, "dhcp"))
-        return conf_node_fail(gateway, error,
-                              "network.gateway: DHCP sets it: remove it, or give an address");
-    if (gateway->given && !can_be_gateway(gateway->text, address))
-        return conf_node_fail(gateway, error,
-                              "network.gateway: %s is not another host in the network of %s",
-                              gateway->text, address);
-    return check_distinct(ports, "network.ports", error);
+        add_mistake(mistakes, gateway,
+                    "network.gateway: DHCP sets it: remove it, or give an address");
+    else if (gateway->given && !can_be_gateway(gateway->text, address))
+        add_mistake(mistakes, gateway,
+                    "network.gateway: %s is not another host in the network of %s",
+                    gateway->text, address);
+    check_distinct(ports, "network.ports", mistakes);
 }
 
-static gboolean check_disks(const ConfNode *disks, GError **error)
+static void check_disks(const ConfNode *disks, GPtrArray *mistakes)
 {
     const ConfNode *use = conf_member(disks, "use");
     const ConfNode *erase = conf_member(disks, "erase");
 
     /* If the intended disk were dead, a disk with data would be the only one. */
     if (erase->number && !use->given)
-        return conf_node_fail(erase, error,
-                              "disks.erase: name the disks to erase, with \"use\"");
-    return check_distinct(use, "disks.use", error);
+        add_mistake(mistakes, erase, "disks.erase: name the disks to erase, with \"use\"");
+    check_distinct(use, "disks.use", mistakes);
 }
 
-static gboolean check_cluster(const ConfNode *cluster, GError **error)
+static void check_cluster(const ConfNode *cluster, GPtrArray *mistakes)
 {
     const ConfNode *code = conf_member(cluster, "code");
     const ConfNode *create = conf_member(cluster, "create");
     if (!code->given)
-        return TRUE;
+        return;
 
     if (create->given)
-        return conf_node_fail(create, error, "cluster: give either create, or member and code");
+        add_mistake(mistakes, create, "cluster: give either create, or member and code");
     if (!matches("^([[:alnum:]][ -]*){20}$", code->text))
-        return conf_node_fail(code, error,
-                              "cluster.code: expected the 20 letters and digits that 'gantry "
-                              "cluster invite' shows");
-    return TRUE;
+        add_mistake(mistakes, code,
+                    "cluster.code: expected the 20 letters and digits that 'gantry "
+                    "cluster invite' shows");
 }
 
-static gboolean check_answers(const ConfNode *answers, GError **error)
+static void check_answers(const ConfNode *answers, GPtrArray *mistakes)
 {
-    if (!check_companions(answers, error))
-        return FALSE;
-    if (!check_root(conf_member(answers, "root"), error))
-        return FALSE;
-    if (!check_network(conf_member(answers, "network"), error))
-        return FALSE;
-    if (!check_disks(conf_member(answers, "disks"), error))
-        return FALSE;
+    check_companions(answers, mistakes);
+    check_root(conf_member(answers, "root"), mistakes);
+    check_network(conf_member(answers, "network"), mistakes);
+    check_disks(conf_member(answers, "disks"), mistakes);
+    check_cluster(conf_member(answers, "cluster"), mistakes);
 
     const ConfNode *key = conf_member(conf_member(answers, "apt"), "key");
     if (key->given && !is_signing_key(key->text))
-        return conf_node_fail(
-            key, error,
+        add_mistake(
+            mistakes, key,
             "apt.key: expected a public key in one line, from 'gpg --export KEY | base64 -w0'");
-    return check_cluster(conf_member(answers, "cluster"), error);
+}
+
+/* Messages begin with FILE:LINE:COLUMN. */
+static int compare_places(gconstpointer a, gconstpointer b)
+{
+    return strverscmp(*(char *const *)a, *(char *const *)b);
 }
 
 ConfNode *conf_answers_parse(const char *name, const char *text, GError **error)
@@ -390,11 +396,16 @@ ConfNode *conf_answers_parse(const char *name, const char *text, GError **error)
     if (!answers)
         return NULL;
 
-    if (!conf_schema_apply(answers, answer_keys, error))
-        return NULL;
-    if (!check_answers(answers, error))
-        return NULL;
-    return g_steal_pointer(&answers);
+    g_autoptr(GPtrArray) mistakes = g_ptr_array_new_null_terminated(1, g_free, TRUE);
+    conf_schema_apply_all(answers, answer_keys, mistakes);
+    if (answers->kind == CONF_NODE_MAPPING)
+        check_answers(answers, mistakes);
+    if (mistakes->len == 0)
+        return g_steal_pointer(&answers);
+
+    g_ptr_array_sort(mistakes, compare_places);
+    g_autofree char *lines = g_strjoinv("\n", (char **)mistakes->pdata);
+    return wire_fail_null(error, WIRE_ERROR_CONFIG, "%s", lines);
 }
 
 ConfNode *conf_answers_load(const char *path, GError **error)

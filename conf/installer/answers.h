@@ -10,8 +10,9 @@
 #define INSTALLER_ROOT_MIN_GIB 6
 #define INSTALLER_DISKS_MAX    2
 
-/* Returns the tree with its defaults, for the getters of conf/schema.h. A bad answer is
- * WIRE_ERROR_CONFIG, "FILE:LINE:COLUMN: ..."; for other errors see text_file_read(). */
+/* Returns the tree with its defaults, for the getters of conf/schema.h. Bad answers are
+ * WIRE_ERROR_CONFIG, with a line "FILE:LINE:COLUMN: ..." for each; for other errors see
+ * text_file_read(). */
 ConfNode *conf_answers_load(const char *path, GError **error);
 /* Like conf_answers_load(), for text. name is the file's name in messages. */
 ConfNode *conf_answers_parse(const char *name, const char *text, GError **error);

@@ -98,6 +98,31 @@ static void test_bad_answer_names_its_line(void)
     }
 }
 
+static void test_all_bad_answers_are_named(void)
+{
+    static const char text[] = "root: {password_hash: x}\n"
+                               "name: Node1\n"
+                               "colour: red\n"
+                               "network: {vlan: 1, gateway: 192.0.2.1,\n"
+                               "  address: 192.0.2.11}\n"
+                               "disks: {erase: true}\n"
+                               "apt: [a]\n"
+                               "keyboard: [de]\n"
+                               "keyboard_variant: nodeadkeys\n";
+    g_autoptr(GError) error = NULL;
+    g_assert_null(conf_answers_parse("a.yaml", text, &error));
+
+    int count = 0;
+    SPLIT_EACH (line, error->message, "\n") {
+        g_autofree char *place = g_strdup_printf("a.yaml:%d:", ++count);
+        assert_has(line, place);
+    }
+    g_assert_cmpint(count, ==, 8);
+
+    SPLIT_EACH (other, "|~|word|[a]|root:|root: a", "|")
+        g_assert_null(conf_answers_parse("a.yaml", other, NULL));
+}
+
 static void test_unusual_answers_pass(void)
 {
     conf_node_free(parse("network: {address: '2001:db8::2/64', gateway: 'fe80::1'}"));
@@ -321,6 +346,7 @@ int main(int argc, char **argv)
     g_test_init(&argc, &argv, NULL);
     g_test_add_func("/installer/example-lacks-only-a-login", test_example_lacks_only_a_login);
     g_test_add_func("/installer/bad-answer-names-its-line", test_bad_answer_names_its_line);
+    g_test_add_func("/installer/all-bad-answers-are-named", test_all_bad_answers_are_named);
     g_test_add_func("/installer/unusual-answers-pass", test_unusual_answers_pass);
     g_test_add_func("/installer/only-disk-is-the-default", test_only_disk_is_the_default);
     g_test_add_func("/installer/mirror-fits-the-smaller-disk",
