@@ -287,6 +287,7 @@ void cluster_member_free(Member *member)
     cluster_call_cancel(&member->guest_query);
     connection_close(member->connection);
     g_clear_pointer(&member->routes, g_array_unref);
+    connect_target_free(member->relay);
     json_decref(member->peers);
     g_free(member->name);
     g_free(member);
@@ -333,12 +334,15 @@ Connection *cluster_get_node_connection(const Cluster *cluster, guint node)
 char *cluster_get_ssh_host_if_direct(const Cluster *cluster, guint node)
 {
     const Member *member = cluster_get_member_at(cluster, node);
-    bool jumps = member && (member->has_jump_host ||
-                            (member->routes && member->route < member->routes->len &&
-                             g_array_index(member->routes, Route, member->route).through));
-    return member && member->connection && !jumps
-               ? connect_target_to_string(connection_target(member->connection))
-               : NULL;
+    if (!member || !member->connection || member->has_jump_host)
+        return NULL;
+
+    /* Not the connection's target: that of a relay is this machine's socket. */
+    if (member->routes && member->route < member->routes->len) {
+        const Route *route = &g_array_index(member->routes, Route, member->route);
+        return route->through ? NULL : connect_target_to_string(route->target);
+    }
+    return connect_target_to_string(connection_target(member->connection));
 }
 
 void cluster_retry_connections(Cluster *cluster)

@@ -70,8 +70,10 @@ static gboolean try_next_ssh_route(Member *member)
         Connection *via = route->through ? find_jump_host_connection(member) : NULL;
         if (route->through && !via)
             continue;
-        ConnectionOptions options = {
-            .ssh_config = member->cluster->ssh_config, .via = via, .once = TRUE};
+        ConnectionOptions options = {.ssh_config = member->cluster->ssh_config,
+                                     .via = via,
+                                     .once = TRUE,
+                                     .unattended = member->relay != NULL};
         connection_close(member->connection);
         member->connection =
             connection_new(route->target, &options, &cluster_connection_events, member);
@@ -95,13 +97,43 @@ static gboolean on_retry_timer(gpointer user)
     return G_SOURCE_REMOVE;
 }
 
+static void connect_through_agent(Member *member)
+{
+    const ConnectionOptions options = {.once = TRUE};
+    connection_close(member->connection);
+    member->connection =
+        connection_new(member->relay, &options, &cluster_connection_events, member);
+}
+
+/* Returns TRUE if SSH is tried again at once, now with its questions. */
+static gboolean handle_relay_failure(Member *member, WireErrorCode code)
+{
+    member->reached = false;
+    if (code == WIRE_ERROR_NOT_ALLOWED || code == WIRE_ERROR_VERSION) {
+        g_clear_pointer(&member->relay, connect_target_free);
+        return try_next_ssh_route(member);
+    }
+
+    if (!member->cluster->once)
+        member->retry_timer = g_timeout_add_seconds(ROUND_PAUSE, on_retry_timer, member);
+    return FALSE;
+}
+
 gboolean members_try_next_address(Member *member)
 {
     if (!member->routes || member->retry_timer || !connection_get_error(member->connection))
         return FALSE;
+
+    const WireErrorCode code = wire_error_code(connection_get_error(member->connection));
+    if (connection_target(member->connection)->relay)
+        return handle_relay_failure(member, code);
+    if (member->relay && code == WIRE_ERROR_AUTH) {
+        connect_through_agent(member);
+        return TRUE;
+    }
+
     /* Another way of connecting to the node can help if nothing replied or the wrong node did,
      * but not if access was refused. */
-    WireErrorCode code = wire_error_code(connection_get_error(member->connection));
     if (code != WIRE_ERROR_UNREACHABLE && code != WIRE_ERROR_TIMEOUT &&
         code != WIRE_ERROR_NOT_FOUND)
         return FALSE;
@@ -122,6 +154,18 @@ gboolean members_try_next_address(Member *member)
 
 /* ---- adding and removing members ---- */
 
+/* Returns NULL unless origin is this machine's agent. */
+static Target *make_relay_target(const Target *origin, const char *name)
+{
+    if (!origin->path)
+        return NULL;
+
+    Target *target = connect_target_dup(origin);
+    text_replace_with_copy(&target->name, name);
+    text_replace_with_copy(&target->relay, name);
+    return target;
+}
+
 static void add_discovered_member(Cluster *cluster, const Member *reporter, const json_t *peer)
 {
     const char *name = wire_get_string(peer, "name", "");
@@ -134,6 +178,7 @@ static void add_discovered_member(Cluster *cluster, const Member *reporter, cons
     member->cluster = cluster;
     member->name = g_strdup(name);
     member->routes = g_steal_pointer(&routes);
+    member->relay = make_relay_target(connection_target(reporter->connection), name);
     member->index = model_add_cluster_node(cluster->model, name, name);
     if (member->index >= cluster->members->len)
         g_ptr_array_set_size(cluster->members, (gint)member->index + 1);

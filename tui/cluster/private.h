@@ -19,6 +19,10 @@ typedef struct {
     guint route;       /* the route being tried */
     bool reached;      /* the current route has worked before, so reconnect over it */
     guint retry_timer; /* GSource ID of the timer that retries all routes, or 0 */
+    /* Nodes need no SSH keys for each other. So where SSH would ask or refuse, a console on a
+     * node goes through that node's agent. NULL on a workstation, or if the agent has refused.
+     */
+    Target *relay;
 
     bool lost;         /* the other nodes last reported this node as lost */
     ClusterCall *ping; /* a liveness check */

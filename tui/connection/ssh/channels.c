@@ -57,6 +57,12 @@ ConnectionShell *connection_open_shell(Connection *connection, const char *term,
 {
     if (!check_connected(connection, error))
         return NULL;
+    if (connection->target->relay)
+        return wire_fail_null(
+            error, WIRE_ERROR_UNAVAILABLE,
+            "a shell on %s needs SSH: open this node's shell, and run ssh there",
+            connection_name(connection));
+
     ConnectionShell shell = {connection};
     if (connection->tunnel) {
         shell.session = connection->session;
