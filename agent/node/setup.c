@@ -57,6 +57,9 @@ static gpointer read_host_settings(gpointer data, GError **error)
                               root_password_state(), "layout", "variant");
     wire_set_nonempty_string(setup, "layout", layout);
     wire_set_nonempty_string(setup, "variant", variant);
+
+    g_auto(GStrv) lists = net_file_list_matching_paths("/var/lib/apt/lists/*_Packages*");
+    wire_set_boolean(setup, "package_lists", *lists != NULL);
     return setup;
 }
 

@@ -51,6 +51,9 @@ def set_up(lab, screen):
         stored = lab.run("cat", "/etc/default/keyboard", node="node2")
         check("and is in the file", re.search(f'XKBLAYOUT="(us,)?{layout}"', stored), stored)
         screen.no_dialog()
+    with proves("updates are not done while apt has no package lists"):
+        lab.sh("mount -t tmpfs lists /var/lib/apt/lists", node="node2")
+        screen.shows("Updates +not checked yet +(next|to do)")
     for row in ("Updates", "Disks"):
         with proves(f"{row} opens its page, and Esc leads back"):
             select(screen, row)
@@ -90,6 +93,7 @@ def repair(lab, screen):
 
 
 def join(lab, screen):
+    lab.sh("rm /root/.ssh/known_hosts /root/.ssh/id_ed25519", node="node2")
     lab.run("gantry", "cluster", "create", "prod")
     member = lab.rpc()
     until(lambda: member.call("cluster.status").get("quorate"), "the cluster is quorate")
@@ -121,7 +125,10 @@ def join(lab, screen):
         screen.go([code.lower(), "Enter"], "To join", "Go on")
         screen.go(YES, "node2 is a member of prod")
         other.shows("joined the cluster")
-        screen.shows("Cluster +prod")
+        screen.shows("Cluster +prod +done")
+    with proves("its console reaches the member without an SSH key or a question"):
+        screen.shows("2/2 nodes")
+        screen.no_dialog()
     joiner = lab.rpc("node2")
     becomes("and is filtered too", True, lambda: joiner.call("firewall.status")["enabled"])
 

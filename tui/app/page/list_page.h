@@ -100,6 +100,7 @@ typedef struct ListSetup {
     void (*panels)(const ListPage *page, const json_t *row, Screen *screen, Box box);
     bool plain;  /* omit the detail if there is no room for a side panel */
     guint again; /* polling interval in seconds; 0: 3 */
+    bool pauses; /* while a dialog is open, it queries only after a change */
 } ListSetup;
 
 /* setup must be static. subject may be NULL. No data is requested before the first draw. */

@@ -75,6 +75,9 @@ static void query_node_if_due(ListPage *page, const ListSource *source, const Mo
     }
     if (answer->ask || now - answer->asked < (answer->due ? PAUSE : again * G_USEC_PER_SEC))
         return;
+    if (page->setup->pauses && page->console->overlays->len && !answer->due)
+        return;
+
     json_t *params = source->params ? json_loads(source->params, 0, NULL) : json_object();
     (void)json_object_update(params, page->params);
     if (source->subject)

@@ -198,9 +198,11 @@ static void add_key_steps(json_t *rows, const json_t *keys)
     }
 }
 
-static void add_updates_step(json_t *rows, const ModelNode *node)
+static void add_updates_step(json_t *rows, const ModelNode *node, const json_t *setup)
 {
-    const int count = node ? node->updates : -1;
+    /* Without package lists, apt finds no updates. */
+    const bool has_lists = wire_get_boolean(setup, "package_lists", TRUE);
+    const int count = node && has_lists ? node->updates : -1;
     g_autofree char *number = g_strdup_printf("%d to install", count);
     Step step = {.step = "updates",
                  .label = "Updates",
@@ -211,7 +213,7 @@ static void add_updates_step(json_t *rows, const ModelNode *node)
     if (count < 0)
         step.value = "not checked yet";
     else if (count == 0)
-        step.value = "none to install";
+        step.value = setup ? "none to install" : NULL;
     (void)add_step(rows, step);
 }
 
@@ -267,19 +269,24 @@ static void add_storage_step(json_t *rows, const Model *model, guint node)
 
 static void add_cluster_step(json_t *rows, const ModelNode *node)
 {
-    if (node && node->cluster)
-        (void)add_step(
-            rows, (Step){.step = "member",
-                         .label = "Cluster",
-                         .value = node->cluster,
-                         .state = STEP_DONE,
-                         .help = "Enter invites a machine by a code, or adds one by SSH."});
-    else
+    if (!node || !node->cluster) {
         (void)add_step(rows, (Step){.step = "alone",
                                     .label = "Cluster",
                                     .value = "none: standalone node",
                                     .state = STEP_OPTIONAL,
                                     .help = "Enter creates a cluster, or joins one."});
+        return;
+    }
+
+    /* A node that joins has the cluster's name before it is a member. */
+    const bool quorate = node->quorate == TRUE;
+    g_autofree char *value = g_strconcat(node->cluster, quorate ? "" : ": not quorate", NULL);
+    (void)add_step(rows,
+                   (Step){.step = "member",
+                          .label = "Cluster",
+                          .value = value,
+                          .state = done_if(quorate),
+                          .help = "Enter invites a machine by a code, or adds one by SSH."});
 }
 
 static void add_install_step(json_t *rows)
@@ -314,7 +321,7 @@ static void node_setup_steps_to_rows(const ListPage *page, const json_t *nothing
     if (installer_medium_is_booted()) {
         add_install_step(rows);
     } else {
-        add_updates_step(rows, model_node_at(model, node));
+        add_updates_step(rows, model_node_at(model, node), setup);
         add_disks_step(rows, list_page_get_query_reply(page, SOURCE_DISKS));
         add_storage_step(rows, model, node);
         add_cluster_step(rows, model_node_at(model, node));
@@ -423,6 +430,7 @@ static const ListSetup setup = {.sources = sources,
                                 .actions = steps,
                                 .identity = "step print",
                                 .name = "value",
+                                .pauses = true,
                                 .about_node = true};
 
 LIST_VIEW(view_setup, setup, .name = "setup", .title = "Set up");
