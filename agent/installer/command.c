@@ -68,10 +68,12 @@ static void print_warning(const char *line, gpointer user)
 /* Reads each disk itself, since udev reports one that it could not read as blank. */
 static gboolean read_disks(Installation *self, GError **error)
 {
-    g_autoptr(json_t) names = json_array();
     disk_await_udev();
-    DIR_EACH (name, "/sys/block")
-        wire_array_add(names, name);
+    g_autoptr(GPtrArray) entries = directory_list("/sys/block", error);
+    if (!entries)
+        return FALSE;
+
+    g_autoptr(json_t) names = wire_array_from_ptr_array(entries);
 
     self->devices = disk_devices_read(names, FALSE, error);
     return self->devices != NULL;
@@ -120,11 +122,11 @@ static gboolean write_disks(Installation *self, GError **error)
 
 static guint count_block_devices(void)
 {
-    guint count = 0;
     disk_await_udev();
-    DIR_EACH (name, "/sys/block")
-        count++;
-    return count;
+
+    /* read_disks() reports a failure. */
+    g_autoptr(GPtrArray) entries = directory_list("/sys/block", NULL);
+    return entries ? entries->len : 0;
 }
 
 /* Controllers announce their disks one by one, and the first must not pass for the only one. */

@@ -48,26 +48,36 @@ static gpointer save_known_good_network_config(gpointer data, GError **error)
     static const char *const argv[] = {"ip", "-json", "neighbour", NULL};
     NetKnownGoodRecorder *boot = data;
     NetTrial trial;
+
     if (!boot->booted && !record_boot_id_if_new(boot->state) &&
         net_known_good_config_exists(boot->state))
         return NULL;
+
     g_autoptr(NetConfig) config = net_config_load(NET_INTERFACES, NULL);
     if (!config || !net_config_nth_stanza(config, NULL, NULL, 1) /* only the loopback */ ||
         (boot->booted && !net_config_files_equal(config, boot->booted)))
         return NULL;
+
     if (net_trial_find(boot->state, &trial)) {
         g_free(trial.task);
         return NULL;
     }
+
     if (!boot->booted)
         boot->booted = net_config_copy(config);
-    g_autofree char *output = NULL;
+
     g_autoptr(json_t) kernel = net_kernel_read(error);
-    if (!kernel || !program_run(argv, SECONDS, &output, error))
+    if (!kernel)
         return NULL;
+
+    g_autofree char *output = NULL;
+    if (!program_run(argv, SECONDS, &output, error))
+        return NULL;
+
     g_autoptr(json_t) neighbours = json_loads(output, 0, NULL);
     if (!net_config_has_connectivity(config, kernel, neighbours))
         return boot;
+
     (void)net_known_good_save(boot->state, config, error);
     return NULL;
 }

@@ -49,6 +49,7 @@ static void add_local_guests_to_params(TaskStart *start)
     const Agent *agent = start->agent;
     g_autoptr(json_t) all = guest_table_list_cluster_guests(agent->guests, agent->node);
     g_autoptr(json_t) list = json_array();
+
     JSON_EACH (entry, all) {
         const Guest *guest = guest_table_find(agent->guests, wire_get_string(entry, "id", ""));
         if (guest)
@@ -57,6 +58,7 @@ static void add_local_guests_to_params(TaskStart *start)
                                 wire_json_string_new(guest->summary->name), "native",
                                 wire_json_string_new(guest->summary->native)));
     }
+
     json_object_update_new(start->params, bridge_extras_json(&(BridgeExtras){.guests = list}));
 }
 
@@ -74,20 +76,24 @@ static gboolean check_bridge_unused(const TaskRequest *request, const char *brid
 {
     const GuestSettings settings = guest_task_settings_read(request->settings);
     g_autoptr(GString) users = g_string_new(NULL);
-    JSON_EACH (guest, bridge_extras(request->params).guests) {
-        const char *id = cluster_guest_item(guest).id;
-        g_autoptr(GuestSpec) spec = guest_driver_for_guest_id(id)->get_spec(
-            &settings, WIRE_OR(cluster_guest_item(guest), native, ""), TRUE, error);
+
+    WIRE_EACH (cluster_guest_item, guest, bridge_extras(request->params).guests) {
+        g_autoptr(GuestSpec) spec = guest_driver_for_guest_id(guest.id)->get_spec(
+            &settings, WIRE_OR(guest, native, ""), TRUE, error);
         if (!spec)
-            return wire_fail_prefix(error, "cannot tell whether %s uses %s: ", id, bridge);
+            return wire_fail_prefix(error, "cannot tell whether %s uses %s: ", guest.id,
+                                    bridge);
         if (uses_bridge(spec, bridge))
-            text_append_item(users, ", ", "%s %s", id, cluster_guest_item(guest).name);
+            text_append_item(users, ", ", "%s %s", guest.id, guest.name);
     }
-    return !users->len ||
-           wire_fail_field(error, WIRE_ERROR_STATE, "network",
-                           "%s is the bridge of %s, which could not start without it: choose "
-                           "another with 'gantry guest nic-set', or remove the NIC",
-                           bridge, users->str);
+
+    if (users->len)
+        return wire_fail_field(
+            error, WIRE_ERROR_STATE, "network",
+            "%s is the bridge of %s, which could not start without it: choose "
+            "another with 'gantry guest nic-set', or remove the NIC",
+            bridge, users->str);
+    return TRUE;
 }
 
 static void warn_if_snapshots_use_bridge(const TaskRequest *request, const char *bridge,
@@ -111,9 +117,11 @@ static gboolean is_option_safe_for_non_root(const char *option)
         "accept_ra", "address", "alias",   "autoconf",  "bond-*", "bridge-*",
         "broadcast", "dns-*",   "gateway", "hwaddress", "method", "metric",
         "mtu",       "netmask", "scope",   "vlan-*",    "vxlan-*"};
+
     const char *equals = strchr(option, '=');
     if (!equals)
         return TRUE; /* an option without "=" is rejected later */
+
     g_autofree char *name = g_strndup(option, (gsize)(equals - option));
     gboolean known = FALSE;
     for (size_t i = 0; i < G_N_ELEMENTS(harmless) && !known; i++)
@@ -128,6 +136,7 @@ static gboolean check_network_change(TaskStart *start, GError **error)
             return wire_fail_field(
                 error, WIRE_ERROR_NOT_ALLOWED, "options",
                 "only root may set '%s': it could name a program for root to run", option);
+
     if (*(const NetAction *)start->kind->variant == NET_REMOVE)
         add_local_guests_to_params(start);
     task_start_set_object(start, "network", network_plan_params(start->params).network, "");
@@ -228,6 +237,7 @@ static void wait_for_confirmation(const TaskRequest *request, const Job *job, GE
                 "'gantryd restore-network' (apply it again if you still want it)");
             return;
         }
+
         gint64 left = trial.deadline - net_trial_system_uptime_seconds();
         g_free(trial.task);
         if (left <= 0) {
@@ -235,6 +245,7 @@ static void wait_for_confirmation(const TaskRequest *request, const Job *job, GE
                            "nobody confirmed the new network within %d s", NET_CONFIRM);
             return;
         }
+
         g_autofree char *activity = g_strdup_printf(
             "in force; undone in %" G_GINT64_FORMAT " s unless it is confirmed", left);
         job_report_progress(job, -1, activity);
@@ -254,14 +265,19 @@ static NetManager read_net_backend_from_task_journal(const json_t *journal)
 static NetConfig *last_applied_config(const json_t *journal, gboolean on_trial)
 {
     g_autofree char *boot = proc_boot_id();
-    const char *encoded = net_journal(journal).applied;
-    gboolean is_networkd =
+    const NetJournal record = net_journal(journal);
+    const gboolean is_networkd =
         net_manager_uses_networkd(read_net_backend_from_task_journal(journal));
-    if (!encoded ||
-        (g_strcmp0(net_journal(journal).boot, boot) != 0 && !(on_trial && is_networkd)))
-        return on_trial && !is_networkd ? net_config_load(NET_INTERFACES, NULL) : NULL;
+    const gboolean in_force = g_strcmp0(record.boot, boot) == 0 || (on_trial && is_networkd);
+
+    if (!record.applied || !in_force) {
+        if (!on_trial || is_networkd)
+            return NULL;
+        return net_config_load(NET_INTERFACES, NULL);
+    }
+
     gsize length;
-    g_autofree guchar *bytes = g_base64_decode(encoded, &length);
+    g_autofree guchar *bytes = g_base64_decode(record.applied, &length);
     g_autofree char *text = g_strndup((const char *)bytes, length);
     return net_config_from_text(text);
 }
@@ -273,17 +289,33 @@ static gboolean roll_back_network_links(const NetConfig *applied, const json_t *
 {
     g_autofree char *boot = proc_boot_id();
     g_autoptr(GError) failure = NULL;
-    const char *stanzas = net_journal(journal).earlier;
-    g_autoptr(NetConfig) earlier =
-        stanzas ? net_config_from_text(stanzas) : net_config_load(NET_INTERFACES, &failure);
-    g_autoptr(json_t) kernel = earlier ? net_kernel_read(&failure) : NULL;
-    if (kernel && !net_apply(&(NetTransition){read_net_backend_from_task_journal(journal),
-                                              applied, earlier, kernel, job},
-                             &failure))
-        job_log(job, "%s", failure->message);
-    if (*boot && g_strcmp0(net_journal(journal).boot, boot) == 0)
-        return net_kernel_restore(net_journal(journal).kernel, job, error);
-    return !failure || wire_pass(error, &failure);
+    const NetJournal record = net_journal(journal);
+
+    g_autoptr(NetConfig) earlier = NULL;
+    if (record.earlier)
+        earlier = net_config_from_text(record.earlier);
+    else
+        earlier = net_config_load(NET_INTERFACES, &failure);
+
+    g_autoptr(json_t) kernel = NULL;
+    if (earlier)
+        kernel = net_kernel_read(&failure);
+
+    if (kernel) {
+        const NetTransition back = {.manager = read_net_backend_from_task_journal(journal),
+                                    .from = applied,
+                                    .to = earlier,
+                                    .kernel = kernel,
+                                    .job = job};
+        if (!net_apply(&back, &failure))
+            job_log(job, "%s", failure->message);
+    }
+
+    if (*boot && g_strcmp0(record.boot, boot) == 0)
+        return net_kernel_restore(record.kernel, job, error);
+    if (failure)
+        return wire_pass(error, &failure);
+    return TRUE;
 }
 
 static gboolean roll_back_resolver(const json_t *journal, GError **error)
@@ -307,17 +339,21 @@ static gboolean revert_unless_confirmed(const TaskRequest *request, const json_t
         return FALSE;
     if (net_trial_is_confirmed(gantryd_state_directory(request), request->id))
         return TRUE;
+
     g_autoptr(NetConfig) applied = last_applied_config(journal, *undone);
     *undone |= applied != NULL;
     if (*undone)
         job_report_progress(job, -1, "restoring the previous network configuration");
+
     gboolean files = net_trial_undo(gantryd_state_directory(request), NULL, error);
     if (applied && !roll_back_network_links(applied, journal, job, files ? error : NULL))
         return FALSE;
     if (!files)
         return FALSE;
 
-    return *undone ? roll_back_resolver(journal, error) : TRUE;
+    if (!*undone)
+        return TRUE;
+    return roll_back_resolver(journal, error);
 }
 
 static void save_known_good_config(const TaskRequest *request, const NetConfig *config,
@@ -335,11 +371,13 @@ static gboolean apply_and_await_confirmation(const TaskRequest *request, const N
     g_autoptr(GError) failure = NULL, undo_failure = NULL;
     gboolean undone = FALSE;
     g_autoptr(json_t) journal = json_object();
+
     if (apply_plan(request, plan, journal, job, &failure))
         wait_for_confirmation(request, job, &failure);
     /* BUSY means that this change never began, so there is nothing to undo. */
     if (wire_error_code(failure) == WIRE_ERROR_BUSY)
         return wire_pass(error, &failure);
+
     gboolean ended = revert_unless_confirmed(request, journal, job, &undone, &undo_failure);
     /* Check again: only the rename of the trial file decides if the change was confirmed. */
     if (net_trial_is_confirmed(gantryd_state_directory(request), request->id)) {
@@ -348,6 +386,7 @@ static gboolean apply_and_await_confirmation(const TaskRequest *request, const N
         *result = json_pack("{s:o}", "network", wire_json_string_new(plan->network));
         return TRUE;
     }
+
     if (ended) {
         /* The message ends in "cancelled", because the agent appends who cancelled the task. */
         if (undone && wire_error_code(failure) == WIRE_ERROR_CANCELLED)
@@ -371,9 +410,14 @@ static gboolean run_network_change(const TaskRequest *request, const Job *job, j
     const NetAction *action = request->variant;
     const NetworkPlanParams params = network_plan_params(request->params);
     g_autoptr(NetPlan) plan = net_change_build_plan(*action, &params, error);
-    if (!plan || !net_manager_check_dhcp(plan->manager, plan->after, plan->network, error) ||
-        (*action == NET_REMOVE && !check_bridge_unused(request, plan->network, error)))
+    if (!plan)
         return FALSE;
+
+    if (!net_manager_check_dhcp(plan->manager, plan->after, plan->network, error))
+        return FALSE;
+    if (*action == NET_REMOVE && !check_bridge_unused(request, plan->network, error))
+        return FALSE;
+
     if (*action == NET_REMOVE)
         warn_if_snapshots_use_bridge(request, plan->network, job);
     return apply_and_await_confirmation(request, plan, job, result, error);
@@ -411,8 +455,11 @@ static gboolean run_restore(const TaskRequest *request, const Job *job, json_t *
     gint64 kept;
     g_autoptr(NetPlan) plan =
         net_known_good_make_restore_plan(gantryd_state_directory(request), &kept, error);
-    if (!plan || !apply_and_await_confirmation(request, plan, job, result, error))
+    if (!plan)
         return FALSE;
+    if (!apply_and_await_confirmation(request, plan, job, result, error))
+        return FALSE;
+
     g_auto(GStrv) bridges = net_plan_removed_bridges(plan);
     for (char **bridge = bridges; *bridge; bridge++) {
         g_autoptr(GError) used = NULL;
@@ -430,12 +477,14 @@ static gboolean recover_network_change(const TaskRequest *request, const json_t 
     if (!net_trial_is_confirmed(gantryd_state_directory(request), request->id) &&
         !revert_unless_confirmed(request, journal, job, &undone, error))
         return FALSE;
+
     /* A confirmation may have arrived just before the rollback. */
     const gboolean confirmed =
         net_trial_is_confirmed(gantryd_state_directory(request), request->id);
     g_autoptr(NetConfig) config = confirmed ? net_config_load(NET_INTERFACES, NULL) : NULL;
     if (config && !net_manager_uses_networkd(read_net_backend_from_task_journal(journal)))
         save_known_good_config(request, config, job);
+
     *outcome = g_strdup(confirmed ? "the new network was confirmed, and stays"
                         : undone  ? "the earlier network is back"
                                   : "the network is as it was");

@@ -64,6 +64,7 @@ static void on_links_changed(gpointer user)
         g_warning("the network interfaces of this node can't be read: %s", error->message);
         return;
     }
+
     g_autoptr(GHashTable) before = g_steal_pointer(&table->names);
     table->names = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
     PTR_EACH (const NetLink, link, links) {
@@ -72,9 +73,11 @@ static void on_links_changed(gpointer user)
         update_carrier_alarm(table, link);
         g_hash_table_add(table->names, g_strdup(link->name));
     }
+
     HASH_EACH (const char, name, before) {
         if (g_hash_table_contains(table->names, name))
             continue;
+
         g_autofree char *key = g_strconcat("link/", name, NULL);
         inventory_remove_object(table->agent->inventory, OBJECT_LINK, name);
         alarms_clear_by_key(table->agent->alarms, key);
@@ -87,9 +90,11 @@ LinkTable *net_link_table_new(Agent *agent)
     LinkTable *table = g_new0(LinkTable, 1);
     table->agent = agent;
     table->names = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+
     table->monitor = net_monitor_new(NULL, on_links_changed, table, &error);
     if (!table->monitor)
         g_warning("cannot monitor link changes: %s", error->message);
+
     on_links_changed(table);
     table->boot = net_known_good_recorder_new(agent);
     return table;

@@ -66,6 +66,7 @@ static json_t *unconfirmed_net_change_to_json(const char *state)
     NetTrial trial;
     if (!net_trial_find(state, &trial))
         return json_null();
+
     json_t *answer = json_pack("{s:o,s:b}", "task", wire_json_string_new(trial.task),
                                "in_force", trial.deadline != 0);
     if (trial.deadline)
@@ -89,6 +90,7 @@ static json_t *invisible_char_warnings(const NetConfig *config, const char *node
                                       file->path, i + 1, found);
         }
     }
+
     return json_array_size(warnings) ? g_steal_pointer(&warnings) : NULL;
 }
 
@@ -98,18 +100,26 @@ static gpointer list_networks(gpointer data, GError **error)
 {
     const NetworkJob work = network_job(data);
     gboolean has_file = g_file_test(NET_INTERFACES, G_FILE_TEST_EXISTS);
-    g_autoptr(json_t) kernel =
-        has_file && !g_file_test("/run/systemd/netif/state", G_FILE_TEST_EXISTS)
-            ? json_object()
-            : net_kernel_read(error);
+
+    g_autoptr(json_t) kernel = NULL;
+    if (has_file && !g_file_test("/run/systemd/netif/state", G_FILE_TEST_EXISTS))
+        kernel = json_object();
+    else
+        kernel = net_kernel_read(error);
     if (!kernel)
         return NULL;
+
     NetManager networkd = net_manager_detect_networkd(kernel, NULL);
-    g_autoptr(NetConfig) config = has_file   ? net_config_load(NET_INTERFACES, error)
-                                  : networkd ? net_config_from_text("")
-                                             : net_manager_load_config(kernel, error);
+    g_autoptr(NetConfig) config = NULL;
+    if (has_file)
+        config = net_config_load(NET_INTERFACES, error);
+    else if (networkd)
+        config = net_config_from_text("");
+    else
+        config = net_manager_load_config(kernel, error);
     if (!config)
         return NULL;
+
     networkd_add_links_to_config(config, kernel);
     return json_pack("{s:o,s:s?,s:o,s:o*}", "networks", networks_json(config, &work), "manager",
                      net_manager_name(networkd ? networkd : net_manager_detect_ifupdown()),
@@ -138,6 +148,7 @@ static gpointer plan_network_change(gpointer data, GError **error)
         action = NET_BRIDGE;
     else if (g_str_equal(word, "remove"))
         action = NET_REMOVE;
+
     g_autoptr(NetPlan) plan = net_change_build_plan(action, &params, error);
     return plan ? net_plan_to_json(plan) : NULL;
 }
@@ -149,6 +160,7 @@ static gpointer plan_restore(gpointer data, GError **error)
         net_known_good_make_restore_plan(network_job(data).state, &kept, error);
     if (!plan)
         return NULL;
+
     g_auto(GStrv) addresses = net_config_addresses(plan->after, NULL, NULL);
     json_t *answer = net_plan_to_json(plan);
     wire_set_integer(answer, "kept", kept);

@@ -85,6 +85,7 @@ static gpointer list_keyboard_layouts(gpointer data, GError **error)
     g_autofree char *list = keyboard_read_xkb_list(error);
     if (!list)
         return NULL;
+
     g_autofree char *layout = typed ? keyboard_find_layout_or_variant(list, NULL, typed) : NULL;
     g_auto(GStrv) layouts = keyboard_list_choices(list, NULL);
     g_auto(GStrv) variants = layout ? keyboard_list_choices(list, layout) : NULL;
@@ -101,6 +102,7 @@ static gpointer set_timezone_and_ntp(gpointer data, GError **error)
 {
     const NodeTimeParams params = node_time_params(data);
     g_auto(GStrv) servers = wire_strings_dup(params.servers);
+
     if (params.zone && !node_timezone_set(params.zone, error))
         return NULL;
     if (params.given.servers && !node_time_servers_set((const char *const *)servers, error))
@@ -219,6 +221,7 @@ static gboolean check_new_password(TaskStart *start, GError **error)
             error, WIRE_ERROR_PARAMS, "password",
             "a password must have at least %d characters, and at most %d bytes", SHORTEST,
             LONGEST);
+
     task_start_set_object(start, "password", start->agent->node, "");
     return TRUE;
 }
