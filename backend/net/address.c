@@ -10,6 +10,7 @@ gboolean net_address_parse(const char *text, int *family, guint8 bytes[16], guin
     g_auto(GStrv) halves = g_strsplit(text, "/", 2);
     if (!halves[0])
         return FALSE;
+
     *family = strchr(halves[0], ':') ? AF_INET6 : AF_INET;
     guint64 bits = *family == AF_INET ? 32 : 128, length = bits;
     gboolean ok =
@@ -24,9 +25,14 @@ gboolean net_address_in_subnet(const char *address, const char *subnet)
     int family, other;
     guint8 bytes[16], base[16];
     guint length, prefix;
-    if (!net_address_parse(address, &family, bytes, &length) ||
-        !net_address_parse(subnet, &other, base, &prefix) || family != other)
+
+    if (!net_address_parse(address, &family, bytes, &length))
         return FALSE;
+    if (!net_address_parse(subnet, &other, base, &prefix))
+        return FALSE;
+    if (family != other)
+        return FALSE;
+
     for (guint i = 0; i < prefix; i++)
         if ((bytes[i / 8] ^ base[i / 8]) & (0x80u >> i % 8))
             return FALSE;
@@ -38,10 +44,15 @@ gboolean net_address_equal(const char *a, const char *b)
     int family[2];
     guint8 bytes[2][16] = {{0}};
     guint prefix[2];
-    return net_address_parse(a, &family[0], bytes[0], &prefix[0]) &&
-           net_address_parse(b, &family[1], bytes[1], &prefix[1]) && family[0] == family[1] &&
-           memcmp(bytes[0], bytes[1], sizeof bytes[0]) == 0 &&
-           (prefix[0] == prefix[1] || !strchr(a, '/') || !strchr(b, '/'));
+
+    if (!net_address_parse(a, &family[0], bytes[0], &prefix[0]))
+        return FALSE;
+    if (!net_address_parse(b, &family[1], bytes[1], &prefix[1]))
+        return FALSE;
+
+    if (family[0] != family[1] || memcmp(bytes[0], bytes[1], sizeof bytes[0]) != 0)
+        return FALSE;
+    return prefix[0] == prefix[1] || !strchr(a, '/') || !strchr(b, '/');
 }
 
 gboolean net_address_in_list(const char *address, char *const *list)

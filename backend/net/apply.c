@@ -52,9 +52,11 @@ static gboolean run_ifupdown(const NetTransition *step, const char *const *comma
         g_ptr_array_add(argv, g_strdup(*command));
     PTR_EACH (const char, name, names)
         g_ptr_array_add(argv, g_strndup(name, strcspn(name, uses_ifupdown(step) ? "" : ":")));
+
     if (names->len && !program_run_with_input((const char *const *)argv->pdata, input,
                                               NET_APPLY_SECONDS, &output, error))
         return FALSE;
+
     if (output && *output)
         job_log(step->job, "%s", output);
     return TRUE;
@@ -73,6 +75,7 @@ static char *render_for_ifupdown2(const NetConfig *config, gboolean (*keep)(cons
         if (strcmp(stanza->method, "auto") == 0)
             net_config_set_method(copy, stanza, "manual");
     }
+
     return net_config_render(copy, NULL, keep);
 }
 
@@ -103,6 +106,7 @@ static gboolean must_delete_link(const NetTransition *step, const char *name)
         return FALSE;
     if (!net_config_has_network(step->to, name))
         return !net_config_master_of_port(step->to, name);
+
     g_autofree char *was = render_link_options(step->from, name),
                     *is = render_link_options(step->to, name);
     return strcmp(kind, "bridge") != 0 &&
@@ -118,6 +122,7 @@ static gboolean needs_ifdown(const NetTransition *step, const char *name)
     if (!net_config_has_network(step->to, name))
         return !net_config_master_of_port(step->to, name) &&
                (uses_ifupdown(step) || !strchr(name, ':'));
+
     gboolean dhcp_ends = FALSE;
     for (size_t i = 0; i < G_N_ELEMENTS(families); i++)
         dhcp_ends |= net_config_uses_address_method(step->from, name, families[i], "dhcp") &&
@@ -133,11 +138,13 @@ static void stop_networks(const NetTransition *step, GStrv names)
         "ifdown", "--force", "--ignore-errors", "--no-scripts", "-i", "/dev/stdin", NULL};
     static const char *const second[] = {"ifdown", "--force", "--use-current-config",
                                          "-i",     "-",       NULL};
+
     g_autoptr(GPtrArray) stopped = g_ptr_array_new();
     g_autoptr(GError) error = NULL;
     for (guint i = g_strv_length(names); i-- > 0;)
         if (needs_ifdown(step, names[i]))
             g_ptr_array_add(stopped, names[i]);
+
     g_autofree char *input = uses_ifupdown(step)
                                  ? net_config_render(step->from, NULL, NULL)
                                  : render_for_ifupdown2(step->from, is_non_bridge_option);
@@ -151,9 +158,11 @@ static gboolean start_networks(const NetTransition *step, GStrv names, GError **
     for (; *names; names++)
         if (net_config_has_network(step->to, *names))
             g_ptr_array_add(started, *names);
+
     if (uses_ifupdown(step))
         return run_ifupdown(step, (const char *[]){"ifup", "--force", NULL}, started, NULL,
                             error);
+
     g_autofree char *input = render_for_ifupdown2(step->to, NULL);
     return run_ifupdown(step, (const char *[]){"ifup", "-i", "-", NULL}, started, input, error);
 }
@@ -173,6 +182,7 @@ static void copy_dhcp_lease_to_bridge_or_bond(const NetTransition *step, const c
     const char *master = net_config_master_of_port(step->to, port);
     if (!master || !net_config_uses_address_method(step->from, port, NULL, "dhcp"))
         return;
+
     for (const char *const *suffix = (const char *[]){"", "6", NULL}; *suffix; suffix++) {
         g_autoptr(GError) error = NULL;
         g_autofree char *from =
@@ -181,6 +191,7 @@ static void copy_dhcp_lease_to_bridge_or_bond(const NetTransition *step, const c
             g_strdup_printf("/var/lib/dhcp/dhclient%s.%s.leases", *suffix, master);
         g_autofree char *old = g_strdup_printf("interface \"%s\"", port);
         g_autofree char *new = g_strdup_printf("interface \"%s\"", master);
+
         g_autofree char *text = net_file_read(from, NULL);
         g_autoptr(GString) leases = g_string_new(text);
         (void)g_string_replace(leases, old, new, 0);
@@ -195,12 +206,15 @@ static void remove_conflicting_addresses(const NetTransition *step, const json_t
 {
     g_auto(GStrv) old = net_config_addresses(step->from, name, NULL);
     g_auto(GStrv) new = net_config_addresses(step->to, name, NULL);
-    const char *device = WIRE_OR(ip_link(link), ifname, name);
+    const IpLink present = ip_link(link);
+    const char *device = WIRE_OR(present, ifname, name);
+
     for (char **text = old; *text; text++) {
         const json_t *address = net_kernel_find_address(link, *text);
         if (address && !strv_contains(new, *text))
             run_ip(step, net_kernel_build_ip_address_argv("del", address, device));
     }
+
     for (char **text = new; *text &&uses_ifupdown(step); text++) {
         const json_t *address = net_kernel_find_address(link, *text);
         if (address)
@@ -232,20 +246,31 @@ static void remove_conflicting_routes(const NetTransition *step, const json_t *s
     const char *metric = net_config_value(step->to, name, family, "metric");
     const char *old = net_config_value(step->from, name, family, "gateway");
     const gint64 usual = strcmp(family, "inet6") == 0 ? 1024 : 0;
-    WIRE_EACH (ip_route, route, net_kernel(state).routes)
-        if (g_str_equal(route.dst, "default") && g_str_equal(route.dev, device) &&
-            g_str_equal(WIRE_OR(route, table, "main"), "main") &&
-            g_str_equal(net_kernel_route_family(route.json), family) &&
-            net_kernel_route_is_static(route.json) &&
-            !(old && net_address_equal(route.gateway, old)) &&
-            !interface_alias_shares_gateway(step, state, name, family, route.gateway) &&
-            route.metric == (metric ? g_ascii_strtoll(metric, NULL, 10) : usual))
-            run_ip(step, net_kernel_build_ip_route_argv("del", route.json, device));
+    const gint64 wanted = metric ? g_ascii_strtoll(metric, NULL, 10) : usual;
+
+    WIRE_EACH (ip_route, route, net_kernel(state).routes) {
+        if (!g_str_equal(route.dst, "default") || !g_str_equal(route.dev, device))
+            continue;
+        if (!g_str_equal(WIRE_OR(route, table, "main"), "main") || route.metric != wanted)
+            continue;
+        if (!g_str_equal(net_kernel_route_family(route.json), family))
+            continue;
+        if (!net_kernel_route_is_static(route.json))
+            continue;
+        if (old && net_address_equal(route.gateway, old))
+            continue;
+        if (interface_alias_shares_gateway(step, state, name, family, route.gateway))
+            continue;
+
+        run_ip(step, net_kernel_build_ip_route_argv("del", route.json, device));
+    }
 }
 
 static void remove_gateways(const NetTransition *step, const json_t *state, const char *name)
 {
-    const char *device = WIRE_OR(ip_link(net_kernel_find_link(state, name)), ifname, name);
+    const IpLink link = ip_link(net_kernel_find_link(state, name));
+    const char *device = WIRE_OR(link, ifname, name);
+
     for (size_t i = 0; i < G_N_ELEMENTS(families); i++) {
         const char *old = net_config_value(step->from, name, families[i], "gateway");
         gboolean same =
@@ -257,6 +282,7 @@ static void remove_gateways(const NetTransition *step, const json_t *state, cons
             !interface_alias_shares_gateway(step, state, name, families[i], old))
             run_ip(step, NET_IP("-family", families[i], "route", "del", "default", "via", old,
                                 "dev", device));
+
         if (net_config_value(step->to, name, families[i], "gateway"))
             remove_conflicting_routes(step, state, name, device, families[i]);
     }
@@ -282,6 +308,7 @@ static void reset_added_and_removed_bridge_ports(const NetTransition *step, cons
 {
     g_auto(GStrv) old = net_config_list_member_links(step->from, name);
     g_auto(GStrv) new = net_config_list_member_links(step->to, name);
+
     for (char **port = old; *port; port++) {
         if (strv_contains(new, *port))
             continue;
@@ -292,6 +319,7 @@ static void reset_added_and_removed_bridge_ports(const NetTransition *step, cons
         copy_ipv6_setting(step, "addr_gen_mode", "default", *port, NULL);
         copy_ipv6_setting(step, "disable_ipv6", "default", *port, NULL);
     }
+
     /* Flush the new ports' addresses: an address on a port diverts traffic from the bridge. */
     for (char **port = new; *port; port++) {
         g_auto(GStrv) addresses =
@@ -322,7 +350,10 @@ static gboolean remove_stale_links_and_addresses(const NetTransition *step, GStr
                                                  GError **error)
 {
     g_autoptr(json_t) state = net_kernel_read(error);
-    for (guint i = g_strv_length(names); state && i-- > 0;) {
+    if (!state)
+        return FALSE;
+
+    for (guint i = g_strv_length(names); i-- > 0;) {
         const json_t *link = net_kernel_find_link(state, names[i]);
         if (net_kernel_link_is_virtual(link) && must_delete_link(step, names[i])) {
             run_ip(step, NET_IP("link", "delete", "dev", names[i]));
@@ -333,7 +364,7 @@ static gboolean remove_stale_links_and_addresses(const NetTransition *step, GStr
         }
         reset_added_and_removed_bridge_ports(step, state, names[i]);
     }
-    return state != NULL;
+    return TRUE;
 }
 
 static gboolean has_explicit_mac_address(const char *link)
@@ -351,22 +382,28 @@ static gboolean prepare_mac_addresses(const NetTransition *step, GStrv names, GE
 {
     if (uses_ifupdown(step))
         return TRUE;
+
     g_autoptr(json_t) state = net_kernel_read(error);
-    for (; state && *names; names++) {
+    if (!state)
+        return FALSE;
+
+    for (; *names; names++) {
         const char *name = *names, *mac = net_config_mac_address(step->to, name);
         const json_t *link = net_kernel_find_link(state, name);
         gboolean bridge = g_strcmp0(net_config_link_kind(step->to, name), "bridge") == 0;
         if (!mac || net_config_master_of_port(step->to, name))
             continue;
+
+        const IpLink present = ip_link(link);
         if (!link && bridge)
             run_ip(step, NET_IP("link", "add", "name", name, "address", mac, "type", "bridge"));
-        else if (link && g_ascii_strcasecmp(mac, ip_link(link).address) != 0)
-            run_ip(step, NET_IP("link", "set", "dev", ip_link(link).ifname, "down"));
+        else if (link && g_ascii_strcasecmp(mac, present.address) != 0)
+            run_ip(step, NET_IP("link", "set", "dev", present.ifname, "down"));
         /* Only if needed: setting even the same address flushes the neighbour table. */
         else if (bridge && !has_explicit_mac_address(name))
             run_ip(step, NET_IP("link", "set", "dev", name, "address", mac));
     }
-    return state != NULL;
+    return TRUE;
 }
 
 gboolean net_apply(const NetTransition *transition, GError **error)
@@ -452,6 +489,7 @@ static void restore_unmanaged_routes(const NetTransition *step, const json_t *st
         if (!g_str_equal(route.dev, name) || !net_kernel_route_is_static(route.json) ||
             has_route_to_destination(state, route))
             continue;
+
         gboolean configured =
             g_str_equal(route.dst, "default")
                 ? net_config_uses_address_method(step->from, name,
@@ -471,10 +509,12 @@ static GStrv list_affected_links(const NetTransition *step)
 {
     g_auto(GStrv) names = net_config_changed_networks(step->from, step->to);
     g_autoptr(GHashTable) links = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+
     for (char **name = names; *name; name++) {
         g_auto(GStrv) old = net_config_list_member_links(step->from, *name);
         g_auto(GStrv) new = net_config_list_member_links(step->to, *name);
         char *parent = net_config_parent_link(step->to, *name);
+
         g_hash_table_add(links, g_strndup(*name, strcspn(*name, ":")));
         for (char **port = old; *port; port++)
             g_hash_table_add(links, g_strdup(*port));
@@ -483,6 +523,7 @@ static GStrv list_affected_links(const NetTransition *step)
         if (parent)
             g_hash_table_add(links, parent);
     }
+
     g_autofree gpointer *borrowed = g_hash_table_get_keys_as_array(links, NULL);
     return g_strdupv((GStrv)borrowed);
 }
@@ -495,6 +536,7 @@ void net_restore_unmanaged_ips_and_routes(const NetTransition *transition)
         const char *successor = find_link_inheriting_addresses(transition, *name);
         if (!successor)
             continue;
+
         /* A node routing for virtual networks ignores router advertisements unless accept_ra is
          * 2. */
         if (!g_str_equal(successor, *name) && uses_ifupdown(transition) &&
@@ -531,6 +573,7 @@ static void warn_if_rules_conflict(const NetTransition *step, const char *rules,
     g_auto(GStrv) ports = net_config_list_member_links(step->to, name);
     if (firewall_rules_mention_link(rules, name))
         return; /* the nftables rules already mention this interface */
+
     for (char **port = ports; *port; port++)
         if (!net_config_master_of_port(step->from, *port) &&
             firewall_rules_mention_link(rules, *port))
@@ -538,6 +581,7 @@ static void warn_if_rules_conflict(const NetTransition *step, const char *rules,
                      "the firewall's rules for %s no longer match, because this node's traffic "
                      "now passes through %s: change the interface name in those rules",
                      *port, name);
+
     if (!net_config_has_network(step->from, name) &&
         g_strcmp0(net_config_link_kind(step->to, name), "bridge") == 0 &&
         proc_attribute_read_number(AT_FDCWD, FILTERS_BRIDGES, 0) == 1 &&
@@ -559,6 +603,7 @@ void net_warn_of_firewall_conflicts(const NetTransition *transition)
         job_log(transition->job, "the firewall is not checked: %s", error->message);
         return;
     }
+
     g_auto(GStrv) names = net_config_changed_networks(transition->from, transition->to);
     for (char **name = names; *name; name++)
         warn_if_rules_conflict(transition, rules, *name);

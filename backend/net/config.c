@@ -59,11 +59,15 @@ static gboolean load_file(NetConfig *config, const char *path, gboolean by_direc
     if (config->files->len == NET_FILES_MAX)
         return wire_fail(error, WIRE_ERROR_LIMIT, "%s: more than %u files are sourced", path,
                          NET_FILES_MAX);
+
     g_autofree char *text = net_file_read(path, error);
-    if (text && net_config_add_file(config, path, text, by_directory)->read->unfinished)
+    if (!text)
+        return FALSE;
+
+    if (net_config_add_file(config, path, text, by_directory)->read->unfinished)
         return wire_fail(error, WIRE_ERROR_CONFIG,
                          "%s: the last line ends in a backslash; remove it", path);
-    return text != NULL;
+    return TRUE;
 }
 
 /* Returns the files included by a `source` or `source-directory` line; none for others. */
@@ -73,10 +77,12 @@ static GStrv expand_source_directive(const NetConfigFile *file, const InterfaceL
     g_autoptr(GStrvBuilder) paths = g_strv_builder_new();
     if (!directory && strcmp(line->name, "source") != 0)
         return g_strv_builder_end(paths);
+
     g_autofree char *parent = g_path_get_dirname(file->path);
     g_autofree char *absolute = g_canonicalize_filename(line->value, parent);
     g_autofree char *pattern = g_strconcat(absolute, directory ? "/*" : "", NULL);
     g_auto(GStrv) found = net_file_list_matching_paths(pattern);
+
     for (size_t i = 0; found[i]; i++) {
         const char *path = found[i], *name = strrchr(path, '/') + 1;
         /* In a directory, ifupdown skips names such as br0.bak. */
@@ -99,6 +105,7 @@ GStrv net_config_find_unloaded_files(const NetConfig *config)
                     g_ptr_array_add(strays, g_strdup(*path));
         }
     }
+
     return g_strdupv((GStrv)strays->pdata);
 }
 
@@ -107,6 +114,7 @@ NetConfig *net_config_load(const char *path, GError **error)
     g_autoptr(NetConfig) config = net_config_new();
     if (!load_file(config, path, FALSE, error))
         return NULL;
+
     PTR_EACH (const NetConfigFile, file, config->files)
         PTR_EACH (const InterfaceLine, line, file->read->directives) {
             gboolean by_directory =
@@ -199,6 +207,7 @@ static char *format_cidr(const char *address, const char *netmask)
         return g_strdup(address);
     if (!net_address_parse(netmask, &family, bytes, &unused))
         return g_strconcat(address, "/", netmask, NULL);
+
     for (size_t i = 0; i < sizeof bytes; i++)
         bits += __builtin_popcount(bytes[i]);
     return g_strdup_printf("%s/%d", address, bits);
@@ -208,12 +217,14 @@ GStrv net_config_addresses(const NetConfig *config, const char *name, const char
 {
     g_autoptr(GPtrArray) stanzas = net_config_find_stanzas(config, name, NULL);
     g_autoptr(GStrvBuilder) addresses = g_strv_builder_new();
+
     PTR_EACH (const InterfaceStanza, stanza, stanzas) {
         gboolean is_static = !*stanza->method || strcmp(stanza->method, "static") == 0;
         PTR_EACH (const InterfaceLine, line, is_static ? stanza->options : NULL) {
             if (strcmp(line->name, "address") != 0 ||
                 (family && strcmp(net_address_family(line->value), family) != 0))
                 continue;
+
             g_autofree char *address =
                 format_cidr(line->value, interface_stanza_value(stanza, "netmask"));
             g_strv_builder_add(addresses, address);
@@ -268,6 +279,7 @@ const char *net_config_link_kind(const NetConfig *config, const char *name)
                                            {"bond-mode", "bond"},
                                            {"vxlan-id", "vxlan"},
                                            {"vlan-raw-device", "vlan"}};
+
     if (net_config_value(config, name, NULL, "bond-master"))
         return NULL; /* a bond's port, which may repeat the bond's options for ifenslave */
     for (size_t i = 0; i < G_N_ELEMENTS(signs); i++)
@@ -288,6 +300,7 @@ GStrv net_config_list_member_links(const NetConfig *config, const char *name)
 {
     g_autoptr(GPtrArray) stanzas = net_config_find_stanzas(config, NULL, NULL);
     g_autoptr(GStrvBuilder) ports = g_strv_builder_new();
+
     PTR_EACH (const InterfaceStanza, stanza, stanzas) {
         if (g_strcmp0(interface_stanza_value(stanza, "bond-master"), name) == 0)
             g_strv_builder_add(ports, stanza->name);
@@ -324,6 +337,7 @@ gboolean net_config_is_stacked_on(const NetConfig *config, const char *name, con
 {
     g_autofree char *parent = net_config_parent_link(config, name);
     g_auto(GStrv) ports = net_config_list_member_links(config, name);
+
     for (char **port = ports; *port; port++) {
         g_autofree char *below = net_config_has_network(config, *port)
                                      ? NULL
@@ -339,6 +353,7 @@ char *net_config_render(const NetConfig *config, const char *name,
 {
     g_autoptr(GPtrArray) stanzas = net_config_find_stanzas(config, name, NULL);
     GString *text = g_string_new(NULL);
+
     PTR_EACH (const InterfaceStanza, stanza, stanzas) {
         g_string_append_printf(text, "iface %s\n", stanza->head.value);
         PTR_EACH (const InterfaceLine, line, stanza->options)
@@ -364,6 +379,7 @@ static GPtrArray *find_affected_networks(const NetConfig *before, const NetConfi
     GPtrArray *names = g_ptr_array_new();
     g_autoptr(GPtrArray) stanzas = net_config_find_stanzas(before, NULL, NULL);
     g_ptr_array_extend_and_steal(stanzas, net_config_find_stanzas(after, NULL, NULL));
+
     for (guint known = G_MAXUINT; known != names->len;) {
         known = names->len;
         PTR_EACH (const InterfaceStanza, stanza, stanzas) {
@@ -382,6 +398,7 @@ GStrv net_config_changed_networks(const NetConfig *before, const NetConfig *afte
 {
     g_autoptr(GPtrArray) rest = find_affected_networks(before, after);
     g_autoptr(GStrvBuilder) ordered = g_strv_builder_new();
+
     while (rest->len) {
         guint i = 0; /* if the networks form a dependency cycle, take the last one */
         while (i + 1 < rest->len &&

@@ -55,6 +55,7 @@ static char *read_bytes(const char *path, gsize *length, GError **error)
     struct stat status;
     g_autoptr(GError) failure = NULL;
     char *bytes = NULL;
+
     if (stat(path, &status) < 0) {
         fail_with_errno(error, "cannot read", path);
         return NULL;
@@ -63,6 +64,7 @@ static char *read_bytes(const char *path, gsize *length, GError **error)
         return wire_fail_null(error, WIRE_ERROR_LIMIT,
                               "%s is not a regular file, or is larger than %u bytes", path,
                               INTERFACES_MAX);
+
     if (!g_file_get_contents(path, &bytes, length, &failure))
         return wire_fail_null(error, WIRE_ERROR_STORAGE, "%s", failure->message);
     return bytes;
@@ -92,28 +94,38 @@ static gboolean write_atomically(const char *path, const char *bytes, gssize len
     g_autofree char *resolved = realpath(path, NULL);
     const char *real = resolved ? resolved : path;
     g_autofree char *parent = g_path_get_dirname(real);
+
     mode = net_file_get_permissions(real, mode);
     if (!io_replace_path(real, bytes, length, (int)mode, &failure))
         return wire_fail(error, WIRE_ERROR_STORAGE, "%s", failure->message);
+
     /* Override the umask: users expect to be able to read these files. */
     if (chmod(real, mode) < 0)
         return fail_with_errno(error, "cannot write", real);
-    return io_sync_path(parent) || fail_with_errno(error, "cannot write", parent);
+    if (!io_sync_path(parent))
+        return fail_with_errno(error, "cannot write", parent);
+    return TRUE;
 }
 
 gboolean net_file_write(const char *path, const char *text, GError **error)
 {
-    return text ? write_atomically(path, text, -1, NET_FILE_MODE, error)
-                : g_unlink(path) == 0 || errno == ENOENT ||
-                      fail_with_errno(error, "cannot remove", path);
+    if (text)
+        return write_atomically(path, text, -1, NET_FILE_MODE, error);
+
+    if (g_unlink(path) < 0 && errno != ENOENT)
+        return fail_with_errno(error, "cannot remove", path);
+    return TRUE;
 }
 
 gboolean net_file_install(const NetFile *file, GError **error)
 {
+    if (!file->text)
+        return net_file_write(file->path, NULL, error);
+
     g_autofree char *parent = g_path_get_dirname(file->path);
-    return file->text ? directory_make(parent, error) &&
-                            write_atomically(file->path, file->text, -1, file->mode, error)
-                      : net_file_write(file->path, NULL, error);
+    if (!directory_make(parent, error))
+        return FALSE;
+    return write_atomically(file->path, file->text, -1, file->mode, error);
 }
 
 GStrv net_file_list_matching_paths(const char *pattern)
@@ -134,9 +146,15 @@ json_t *net_state_file_read(const char *path)
 gboolean net_state_file_write(const char *path, const json_t *value, GError **error)
 {
     g_autofree char *text = value ? json_dumps(value, JSON_COMPACT) : NULL;
-    return (text ? io_replace_file(AT_FDCWD, path, text, strlen(text), 0600, FALSE)
-                 : unlink(path) == 0 || errno == ENOENT) ||
-           wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot write %s", path);
+
+    gboolean done;
+    if (text)
+        done = io_replace_file(AT_FDCWD, path, text, strlen(text), 0600, FALSE);
+    else
+        done = unlink(path) == 0 || errno == ENOENT;
+    if (!done)
+        return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot write %s", path);
+    return TRUE;
 }
 
 /* ---- a trial: a change that awaits confirmation ---- */
@@ -184,13 +202,17 @@ static gboolean back_up_files(const char *directory, const GPtrArray *files, GEr
         const gboolean exists = g_file_test(file->path, G_FILE_TEST_EXISTS);
         g_autofree char *target = file->text ? NULL : g_file_read_link(file->path, NULL);
         g_autofree char *copy = g_strdup_printf("%s/%u", directory, i);
+
         if (target || !exists)
             g_string_append_c(list, target ? '@' : '-');
         g_string_append_printf(list, "%s\n", file->path);
-        if (target ? !write_atomically(copy, target, -1, 0600, error)
-                   : exists && !copy_file(file->path, copy, error))
+
+        if (target && !write_atomically(copy, target, -1, 0600, error))
+            return FALSE;
+        if (!target && exists && !copy_file(file->path, copy, error))
             return FALSE;
     }
+
     return write_file_in_directory(directory, LIST, list->str, error);
 }
 
@@ -211,12 +233,16 @@ gboolean net_trial_begin(const char *state, const char *task, const GPtrArray *f
         return wire_fail(
             error, WIRE_ERROR_BUSY,
             "another network change is waiting to be confirmed or undone: see gantry task ls");
+
     (void)dir_tree_remove(fresh, NULL);
     if (g_mkdir_with_parents(fresh, 0700) < 0)
         return fail_with_errno(error, "cannot create", fresh);
-    return back_up_files(fresh, files, error) &&
-           write_file_in_directory(fresh, TASK, task, error) &&
-           rename_durably(fresh, pending, error);
+
+    if (!back_up_files(fresh, files, error))
+        return FALSE;
+    if (!write_file_in_directory(fresh, TASK, task, error))
+        return FALSE;
+    return rename_durably(fresh, pending, error);
 }
 
 /* Starts the trial by writing its deadline. That must be the last step, since a confirmation
@@ -248,6 +274,7 @@ gboolean net_trial_confirm(const char *state, const char *task, GError **error)
     g_autofree char *pending = state_file_path(state, "pending");
     g_autofree char *confirmed = state_file_path(state, "confirmed");
     g_autofree char *owner = net_trial_find(state, &trial) ? trial.task : NULL;
+
     if (!owner || (task && !g_str_equal(owner, task)))
         return wire_fail(
             error, WIRE_ERROR_STATE,
@@ -256,6 +283,7 @@ gboolean net_trial_confirm(const char *state, const char *task, GError **error)
     if (!trial.deadline)
         return wire_fail(error, WIRE_ERROR_STATE,
                          "the new network configuration is not applied yet");
+
     (void)dir_tree_remove(confirmed, NULL);
     return rename_durably(pending, confirmed, error);
 }
@@ -278,16 +306,25 @@ static gboolean restore_files(const char *directory, GError **error)
 {
     g_autofree char *path = g_build_filename(directory, LIST, NULL);
     g_autofree char *list = net_file_read(path, error);
-    g_auto(GStrv) lines = list ? g_strsplit(list, "\n", -1) : NULL;
-    for (guint i = 0; lines && lines[i] && *lines[i]; i++) {
+    if (!list)
+        return FALSE;
+
+    g_auto(GStrv) lines = g_strsplit(list, "\n", -1);
+    for (guint i = 0; lines[i] && *lines[i]; i++) {
         const char *line = lines[i];
         g_autofree char *copy = g_strdup_printf("%s/%u", directory, i);
-        if (!(*line == '-'   ? net_file_write(line + 1, NULL, error)
-              : *line == '@' ? restore_symlink(copy, line + 1, error)
-                             : copy_file(copy, line, error)))
+
+        gboolean restored;
+        if (*line == '-')
+            restored = net_file_write(line + 1, NULL, error);
+        else if (*line == '@')
+            restored = restore_symlink(copy, line + 1, error);
+        else
+            restored = copy_file(copy, line, error);
+        if (!restored)
             return FALSE;
     }
-    return lines != NULL;
+    return TRUE;
 }
 
 gboolean net_trial_begin_undo(const char *state, gboolean *needs_undo, GError **error)
@@ -307,9 +344,15 @@ gboolean net_trial_undo(const char *state, gboolean *undone, GError **error)
     g_autofree char *done = state_file_path(state, "undone");
     if (!net_trial_begin_undo(state, &needs_undo, error))
         return FALSE;
+
     (void)dir_tree_remove(done, NULL);
-    if (needs_undo && (!restore_files(undoing, error) || !rename_durably(undoing, done, error)))
-        return FALSE;
+    if (needs_undo) {
+        if (!restore_files(undoing, error))
+            return FALSE;
+        if (!rename_durably(undoing, done, error))
+            return FALSE;
+    }
+
     (void)dir_tree_remove(done, NULL);
     if (undone)
         *undone = needs_undo;

@@ -82,6 +82,7 @@ static gboolean read_line(Reader *reader, InterfaceLine *line)
     gsize first = reader->at + strspn(text + reader->at, BLANKS);
     g_autoptr(GString) joined = g_string_new(NULL);
     *line = (InterfaceLine){.number = reader->number + 1, .start = reader->at};
+
     for (gboolean continued = TRUE; continued; reader->number++) {
         gsize start = reader->at;
         line->end = line_end(text, start);
@@ -90,12 +91,15 @@ static gboolean read_line(Reader *reader, InterfaceLine *line)
         reader->at = next_line(text, start);
         reader->unfinished |= continued && !text[reader->at];
     }
+
     const char *name = joined->str + strspn(joined->str, BLANKS);
     gsize length = strcspn(name, BLANKS);
     if (!*name || text[first] == '#')
         return FALSE;
+
     line->name = g_strndup(name, length);
     line->value = g_strstrip(g_strdup(name + length));
+
     line->value_end = line->end;
     while (line->value_end > first && strchr(BLANKS, text[line->value_end - 1]))
         line->value_end--;
@@ -173,6 +177,7 @@ Interfaces *interfaces_parse(const char *text)
     InterfaceStanza *stanza = NULL;
     InterfaceLine line;
     gboolean in_block = FALSE;
+
     while (text[reader.at]) {
         if (!read_line(&reader, &line))
             continue;
@@ -180,6 +185,7 @@ Interfaces *interfaces_parse(const char *text)
             stanza = NULL;
             in_block = FALSE;
         }
+
         if (strcmp(line.name, "iface") == 0 && *line.value) {
             stanza = stanza_new(&line);
             g_ptr_array_add(read->stanzas, stanza);
@@ -192,6 +198,7 @@ Interfaces *interfaces_parse(const char *text)
             g_ptr_array_add(read->directives, g_memdup2(&line, sizeof line));
         }
     }
+
     read->unfinished = reader.unfinished;
     return read;
 }
@@ -212,14 +219,17 @@ gboolean interfaces_check_option(const char *option, const char *value, GError *
         is_keyword(option))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "options",
                                "'%s' is not the name of an option: see interfaces(5)", option);
+
     gsize length = strlen(value);
     gboolean plain = length <= INTERFACES_VALUE_MAX && !g_str_has_suffix(value, "\\");
     for (gsize i = 0; i < length && plain; i++)
         plain = !g_ascii_iscntrl(value[i]) || value[i] == '\t';
-    return plain || wire_fail_field(error, WIRE_ERROR_PARAMS, "options",
-                                    "the value of %s must be one line of at most %u bytes that "
-                                    "does not end in a backslash",
-                                    option, INTERFACES_VALUE_MAX);
+    if (!plain)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "options",
+                               "the value of %s must be one line of at most %u bytes that "
+                               "does not end in a backslash",
+                               option, INTERFACES_VALUE_MAX);
+    return TRUE;
 }
 
 static const char *detect_line_ending(const char *text)
@@ -259,10 +269,12 @@ char *interfaces_set_option(const char *text, const InterfaceStanza *stanza, con
     PTR_EACH (InterfaceLine, line, stanza->options)
         if (strcmp(line->name, option) == 0)
             g_ptr_array_add(present, line);
+
     guint count = g_strv_length((GStrv)(gintptr)values);
     const InterfaceLine *last = last_line(stanza);
     gsize width = last == &stanza->head ? 0 : strspn(text + last->start, " \t");
     g_autofree char *indent = width ? g_strndup(text + last->start, width) : g_strdup("\t");
+
     /* Edit from the end, so that earlier offsets stay valid. */
     for (guint i = count; i > present->len; i--) {
         g_autofree char *line =
@@ -270,6 +282,7 @@ char *interfaces_set_option(const char *text, const InterfaceStanza *stanza, con
                         " ", values[i - 1], NULL);
         replace_text_range(out, last->end, last->end, line);
     }
+
     for (guint i = present->len; i-- > 0;) {
         const InterfaceLine *line = present->pdata[i];
         if (i >= count) {
@@ -289,6 +302,7 @@ char *interfaces_set_method(const char *text, const InterfaceStanza *stanza, con
     g_auto(GStrv) words = interfaces_split_value(stanza->head.value);
     g_autofree char *rest = g_strjoinv(" ", words + count_iface_words_before_inherits(words));
     g_autofree char *value = g_strjoin(" ", stanza->name, stanza->family, method, rest, NULL);
+
     if (strcmp(stanza->method, method) != 0)
         replace_text_range(out, stanza->head.value_start, stanza->head.value_end,
                            g_strchomp(value));
@@ -301,11 +315,13 @@ char *interfaces_add_stanza(const char *text, const InterfaceStanza *behind, con
     GString *out = g_string_new(text);
     const char *eol = detect_line_ending(text);
     g_autoptr(GString) lines = g_string_new(*text ? eol : "");
+
     if (behind || (*text && !g_str_has_suffix(text, "\n")))
         g_string_append(lines, eol);
     if (automatic)
         g_string_append_printf(lines, "auto %s%s", name, eol);
     g_string_append_printf(lines, "iface %s %s manual%s", name, family, behind ? "" : eol);
+
     g_string_insert(out, behind ? (gssize)last_line(behind)->end : -1, lines->str);
     return g_string_free(out, FALSE);
 }
@@ -317,6 +333,7 @@ static void remove_stanza(GString *text, const InterfaceStanza *stanza)
     erase_lines_from_text(text, start, last_line(stanza)->end);
     if (start < 2 || start >= text->len || line_end(text->str, start) != start)
         return;
+
     gsize before = start - 1 - (text->str[start - 2] == '\r');
     if (before == 0 || text->str[before - 1] == '\n')
         replace_text_range(text, start, next_line(text->str, start), "");
@@ -335,9 +352,11 @@ static void remove_word_from_line(GString *text, const InterfaceLine *line, cons
     g_autoptr(GString) others = g_string_new(NULL);
     if (!g_strv_contains((const char *const *)words, word))
         return;
+
     for (char **other = words; *other; other++)
         if (strcmp(*other, word) != 0)
             text_append_item(others, " ", "%s", *other);
+
     if (others->len)
         replace_text_range(text, line->value_start, line->value_end, others->str);
     else
@@ -353,6 +372,7 @@ char *interfaces_remove_network(const char *text, const char *name)
         if (strcmp(line->name, "auto") == 0 || g_str_has_prefix(line->name, "allow-"))
             remove_word_from_line(out, line, name);
     }
+
     g_autoptr(Interfaces) rest = interfaces_parse(out->str);
     for (guint i = rest->stanzas->len; i-- > 0;)
         if (strcmp(((const InterfaceStanza *)rest->stanzas->pdata[i])->name, name) == 0)
@@ -375,6 +395,7 @@ static guint16 *build_lcs_table(char *const *a, gsize a_count, char *const *b, g
 {
     gsize row = b_count + 1;
     guint16 *common = g_new0(guint16, (a_count + 1) * row);
+
     for (gsize i = a_count; i-- > 0;)
         for (gsize j = b_count; j-- > 0;) {
             guint16 *cell = &common[i * row + j];
@@ -390,10 +411,12 @@ char *interfaces_diff(const char *before, const char *after)
     g_autoptr(GPtrArray) old_lines = split_lines(before), new_lines = split_lines(after);
     char **a = (char **)old_lines->pdata, **b = (char **)new_lines->pdata;
     gsize n = old_lines->len, m = new_lines->len;
+
     for (; n && m && strcmp(*a, *b) == 0; n--, m--)
         a++, b++;
     while (n && m && strcmp(a[n - 1], b[m - 1]) == 0)
         n--, m--;
+
     g_autofree guint16 *common =
         n * m <= DIFFERENCE_CELLS_MAX ? build_lcs_table(a, n, b, m) : NULL;
     for (gsize i = 0, j = 0; i < n || j < m;) {

@@ -19,23 +19,31 @@ static json_t *run_ip_json(const char *const *argv, GError **error)
     g_autofree char *output = NULL;
     if (!program_run(argv, IP_SECONDS, &output, error))
         return NULL;
+
     json_t *list = json_loads(output, 0, NULL);
-    return list ? list
-                : wire_fail_null(error, WIRE_ERROR_FAILED,
-                                 "the output of 'ip -json' is not JSON");
+    if (!list)
+        return wire_fail_null(error, WIRE_ERROR_FAILED, "the output of 'ip -json' is not JSON");
+    return list;
 }
 
 json_t *net_kernel_read(GError **error)
 {
     const char *const show_links[] = {"ip", "-json", "-details", "address", "show", NULL};
     const char *const show_routes[] = {"ip", "-json", "route", "show", "table", "all", NULL};
+
     g_autoptr(json_t) list = run_ip_json(show_links, error);
-    json_t *routes = list ? run_ip_json(show_routes, error) : NULL;
+    if (!list)
+        return NULL;
+
+    json_t *routes = run_ip_json(show_routes, error);
     if (!routes)
         return NULL;
+
     json_t *links = json_object();
-    JSON_EACH (link, list)
-        json_object_set(links, WIRE_OR(ip_link(link), ifname, ""), link);
+    JSON_EACH (entry, list) {
+        const IpLink link = ip_link(entry);
+        json_object_set(links, WIRE_OR(link, ifname, ""), entry);
+    }
     return json_pack("{s:o,s:o}", "links", links, "routes", routes);
 }
 
@@ -72,8 +80,8 @@ gboolean net_kernel_link_is_virtual(const json_t *link)
 
 static char *address_text(const json_t *address)
 {
-    return g_strdup_printf("%s/%d", ip_address(address).local,
-                           (int)ip_address(address).prefixlen);
+    const IpAddress fields = ip_address(address);
+    return g_strdup_printf("%s/%d", fields.local, (int)fields.prefixlen);
 }
 
 GStrv net_kernel_addresses(const json_t *link, const char *family)
@@ -92,9 +100,8 @@ const json_t *net_kernel_find_address(const json_t *link, const char *address)
 {
     JSON_EACH (entry, ip_link(link).addr_info) {
         /* On a point-to-point address, the prefix length belongs to the peer. */
-        g_autofree char *text = ip_address(entry).given.address
-                                    ? g_strdup(ip_address(entry).local)
-                                    : address_text(entry);
+        const IpAddress own = ip_address(entry);
+        g_autofree char *text = own.given.address ? g_strdup(own.local) : address_text(entry);
         if (net_address_equal(text, address))
             return entry;
     }
@@ -122,11 +129,15 @@ gboolean net_kernel_has_default_route(const json_t *state, const char *link,
 
 gboolean net_kernel_route_is_static(const json_t *route)
 {
-    const char *protocol = WIRE_OR(ip_route(route), protocol, "static");
+    const IpRoute fields = ip_route(route);
+    if (fields.given.type)
+        return FALSE;
+
     /* ifupdown2 adds its gateway routes with the protocol "kernel". */
-    return !ip_route(route).given.type &&
-           (strcmp(protocol, "static") == 0 ||
-            (strcmp(protocol, "kernel") == 0 && ip_route(route).given.gateway));
+    const char *protocol = WIRE_OR(fields, protocol, "static");
+    if (strcmp(protocol, "kernel") == 0)
+        return fields.given.gateway;
+    return strcmp(protocol, "static") == 0;
 }
 
 /* ---- commands ---- */
@@ -147,13 +158,13 @@ GStrv net_kernel_build_ip_address_argv(const char *verb, const json_t *address,
                                        const char *link)
 {
     g_autoptr(GStrvBuilder) argv = g_strv_builder_new();
-    const char *local = ip_address(address).local;
+    const IpAddress fields = ip_address(address);
     g_autofree char *peer =
-        g_strdup_printf("%s/%d", WIRE_OR(ip_address(address), address, local),
-                        (int)ip_address(address).prefixlen);
+        g_strdup_printf("%s/%d", WIRE_OR(fields, address, fields.local), (int)fields.prefixlen);
+
     g_strv_builder_add_many(argv, "ip", "address", verb, NULL);
-    if (ip_address(address).given.address)
-        g_strv_builder_add_many(argv, local, "peer", NULL);
+    if (fields.given.address)
+        g_strv_builder_add_many(argv, fields.local, "peer", NULL);
     g_strv_builder_add_many(argv, peer, "dev", link, NULL);
     if (strcmp(verb, "add") == 0) {
         append_option_from_json(argv, "broadcast", address, "broadcast");
@@ -170,11 +181,13 @@ GStrv net_kernel_build_ip_route_argv(const char *verb, const json_t *route, cons
         {"via", "gateway"}, {"from", "from"},   {"src", "prefsrc"},   {"metric", "metric"},
         {"table", "table"}, {"scope", "scope"}, {"proto", "protocol"}};
     g_autoptr(GStrvBuilder) argv = g_strv_builder_new();
+    const IpRoute fields = ip_route(route);
+
     g_strv_builder_add_many(argv, "ip", "-family", net_kernel_route_family(route), "route",
-                            verb, ip_route(route).dst, "dev", link, NULL);
+                            verb, fields.dst, "dev", link, NULL);
     for (size_t i = 0; i < G_N_ELEMENTS(members); i++)
         append_option_from_json(argv, members[i][0], route, members[i][1]);
-    if (wire_strings_contain(ip_route(route).flags, "onlink"))
+    if (wire_strings_contain(fields.flags, "onlink"))
         g_strv_builder_add(argv, "onlink");
     return g_strv_builder_end(argv);
 }
@@ -226,9 +239,11 @@ gboolean net_kernel_reconcile_state(NetCompare compare, gconstpointer goal, cons
         NetMismatches list = {.text = text, .repairs = repairs, .round = rounds};
         if (!state)
             return FALSE;
+
         compare(state, goal, &list);
         if (!text->len)
             return TRUE;
+
         if (repairs->len && rounds++ < REPAIR_ROUNDS) {
             PTR_EACH (char *, repair, repairs)
                 (void)net_kernel_run_iproute2(g_strdupv(repair), job);
@@ -245,8 +260,10 @@ json_t *net_kernel_take_snapshot_of_links(const json_t *state, const char *const
     json_t *links = json_object(), *routes = json_array();
     for (; *names; names++)
         json_object_setn_new(links, *names, strcspn(*names, ":"), json_null());
+
     g_autoptr(json_t) named = json_copy(links);
-    JSON_MEMBERS (name, link, net_kernel(state).links) {
+    const NetKernel kernel = net_kernel(state);
+    JSON_MEMBERS (name, link, kernel.links) {
         if (json_object_get(named, name)) {
             json_object_set(links, name, link);
         } else if (json_object_get(named, ip_link(link).master)) {
@@ -261,7 +278,8 @@ json_t *net_kernel_take_snapshot_of_links(const json_t *state, const char *const
                                     : json_incref(link));
         }
     }
-    JSON_EACH (route, net_kernel(state).routes)
+
+    JSON_EACH (route, kernel.routes)
         if (net_kernel_route_is_static(route) && json_object_get(links, ip_route(route).dev))
             json_array_append(routes, route);
     return json_pack("{s:o,s:o}", "links", links, "routes", routes);
@@ -281,9 +299,11 @@ static void compare_addresses(const char *name, const json_t *was, const json_t 
     g_auto(GStrv) before = net_kernel_addresses(was, NULL);
     g_auto(GStrv) now = net_kernel_addresses(is, NULL);
     gboolean had_lease = FALSE, has_lease = FALSE;
+
     for (char **text = before; *text; text++)
         had_lease |=
             !strchr(*text, ':') && ip_address(net_kernel_find_address(was, *text)).dynamic;
+
     for (char **text = now; *text; text++) {
         const json_t *address = net_kernel_find_address(is, *text);
         gboolean lease = ip_address(address).dynamic && (strchr(*text, ':') || had_lease);
@@ -292,10 +312,12 @@ static void compare_addresses(const char *name, const json_t *was, const json_t 
             net_mismatch_add(list, net_kernel_build_ip_address_argv("del", address, name),
                              "%s still has the address %s", name, *text);
     }
+
     for (char **text = before; *text; text++) {
         const json_t *address = net_kernel_find_address(was, *text);
-        if (!net_kernel_find_address(is, *text) &&
-            !(ip_address(address).dynamic && (strchr(*text, ':') || has_lease)))
+        const gboolean renewed =
+            ip_address(address).dynamic && (strchr(*text, ':') || has_lease);
+        if (!renewed && !net_kernel_find_address(is, *text))
             net_mismatch_add(list, net_kernel_build_ip_address_argv("add", address, name),
                              "%s lacks the address %s", name, *text);
     }
@@ -305,26 +327,32 @@ static void find_network_link_mismatches(const char *name, const json_t *was, co
                                          NetMismatches *list)
 {
     gboolean guest = wire_get_boolean(was, "guest", FALSE);
-    const char *master = WIRE_OR(ip_link(was), master, NULL);
-    const char *mac = WIRE_OR(ip_link(was), address, NULL);
-    g_autofree char *mtu = g_strdup_printf("%d", (int)ip_link(was).mtu);
-    if (guest && (!json_members_equal(was, is, "ifindex") ||
-                  (ip_link(is).given.master && !json_members_equal(was, is, "master"))))
+    const IpLink before = ip_link(was), now = ip_link(is);
+    const char *master = WIRE_OR(before, master, NULL);
+    const char *mac = WIRE_OR(before, address, NULL);
+    g_autofree char *mtu = g_strdup_printf("%d", (int)before.mtu);
+
+    if (guest && !json_members_equal(was, is, "ifindex"))
+        return;
+    if (guest && now.given.master && !json_members_equal(was, is, "master"))
         return;
     if (!is) {
         net_mismatch_add(list, NULL, "there is no link %s", name);
         return;
     }
+
     if (!json_members_equal(was, is, "master"))
         net_mismatch_add(
             list, NET_IP("link", "set", "dev", name, master ? "master" : "nomaster", master),
             "%s is %s a port of %s", name, master ? "not" : "still",
-            WIRE_OR(ip_link(is), master, master));
+            WIRE_OR(now, master, master));
+
     if (!json_members_equal(was, is, "mtu"))
         net_mismatch_add(list, NET_IP("link", "set", "dev", name, "mtu", mtu),
                          "the MTU of %s is not %s", name, mtu);
     if (guest)
         return;
+
     /* Skip a port's MAC address, since a bond sets that of its ports. */
     if (mac && !master && !json_members_equal(was, is, "address")) {
         /* Some NICs accept a new address only while they are down. Try that once, so that
@@ -334,10 +362,12 @@ static void find_network_link_mismatches(const char *name, const json_t *was, co
         net_mismatch_add(list, NET_IP("link", "set", "dev", name, "address", mac),
                          "the MAC address of %s is not %s", name, mac);
     }
+
     const char *state = net_kernel_link_is_up(was) ? "up" : "down";
     if (net_kernel_link_is_up(was) != net_kernel_link_is_up(is))
         net_mismatch_add(list, NET_IP("link", "set", "dev", name, state), "%s is not %s", name,
                          state);
+
     compare_addresses(name, was, is, list);
 }
 
@@ -380,6 +410,7 @@ static void diff_kernel_against_saved_state(const json_t *state, gconstpointer s
             net_mismatch_add(list, NET_IP("link", "delete", "dev", name), "%s still exists",
                              name);
     }
+
     compare_routes(snapshot, state, snapshot, list);
     compare_routes(snapshot, snapshot, state, list);
 }

@@ -89,11 +89,13 @@ gboolean net_known_good_save(const char *state, const NetConfig *config, GError 
         if (json_array_size(record) < NET_GOOD_KEPT &&
             !json_equal(kept_network(kept).files, files))
             json_array_append_new(record, json_deep_copy(kept));
+
     g_autofree char *path = record_path(state), *directory = g_path_get_dirname(path);
     g_autofree char *text = json_dumps(record, WIRE_DUMP);
     (void)g_mkdir_with_parents(directory, 0700); /* if this fails, so does the write below */
-    return io_replace_path(path, text, -1, 0600, &failure) ||
-           wire_fail(error, WIRE_ERROR_STORAGE, "%s", failure->message);
+    if (!io_replace_path(path, text, -1, 0600, &failure))
+        return wire_fail(error, WIRE_ERROR_STORAGE, "%s", failure->message);
+    return TRUE;
 }
 
 /* ---- checking that a configuration works ---- */
@@ -102,19 +104,27 @@ static gboolean network_matches_kernel(const NetConfig *config, const json_t *ke
                                        const char *name)
 {
     const json_t *link = net_kernel_find_link(kernel, name);
+    if (!net_kernel_link_is_up(link))
+        return FALSE;
+
     g_auto(GStrv) addresses = net_config_addresses(config, name, NULL);
-    g_auto(GStrv) ports = net_config_list_member_links(config, name);
-    gboolean ok = net_kernel_link_is_up(link);
     for (char **address = addresses; *address; address++)
-        ok = ok && net_kernel_find_address(link, *address);
+        if (!net_kernel_find_address(link, *address))
+            return FALSE;
+
+    g_auto(GStrv) ports = net_config_list_member_links(config, name);
     for (char **port = ports; *port; port++)
-        ok = ok && g_str_equal(ip_link(net_kernel_find_link(kernel, *port)).master, name);
+        if (!g_str_equal(ip_link(net_kernel_find_link(kernel, *port)).master, name))
+            return FALSE;
+
+    const IpLink present = ip_link(link);
+    const char *device = WIRE_OR(present, ifname, name);
     for (size_t i = 0; i < G_N_ELEMENTS(families); i++) {
         const char *gateway = net_config_value(config, name, families[i], "gateway");
-        ok = ok && (!gateway || net_kernel_has_default_route(
-                                    kernel, WIRE_OR(ip_link(link), ifname, name), gateway));
+        if (gateway && !net_kernel_has_default_route(kernel, device, gateway))
+            return FALSE;
     }
-    return ok;
+    return TRUE;
 }
 
 /* Returns the networks that start at boot, except the loopback. The names are borrowed. */
@@ -163,6 +173,7 @@ gboolean net_config_has_connectivity(const NetConfig *config, const json_t *kern
 {
     g_autoptr(GPtrArray) names = list_networks_started_at_boot(config);
     gboolean reachable = FALSE, routed = FALSE, answered = FALSE;
+
     PTR_EACH (const char, name, names) {
         if (!network_matches_kernel(config, kernel, name))
             return FALSE;
@@ -173,6 +184,7 @@ gboolean net_config_has_connectivity(const NetConfig *config, const json_t *kern
             answered |= gateway && is_gateway_mac_resolved(neighbours, gateway);
         }
     }
+
     return reachable && answered == routed;
 }
 
@@ -184,10 +196,12 @@ static void plan_file_restore(NetPlan *plan, const char *path, const char *text,
     g_autofree char *present = net_file_read(path, NULL);
     if (text && g_strcmp0(present, text) == 0)
         return;
+
     g_autofree char *difference = interfaces_diff(present ? present : "", text ? text : "");
     const char *verb = text ? " is restored" : " is removed";
     g_string_append_printf(plan->difference, "%s%s:\n%s", path, text && present ? "" : verb,
                            difference);
+
     NetFile *file = net_file_new(path, text);
     file->mode = mode;
     g_ptr_array_add(plan->files, file);
@@ -201,6 +215,7 @@ static void plan_network_restarts(NetPlan *plan)
 {
     g_auto(GStrv) missing = net_config_list_unapplied_links(plan->after, plan->kernel);
     g_auto(GStrv) changed = net_config_changed_networks(plan->before, plan->after);
+
     for (char **name = missing; *name; name++) {
         g_auto(GStrv) ports = net_config_list_member_links(plan->after, *name);
         const char *gone = net_config_link_kind(plan->after, *name) ||
@@ -211,6 +226,7 @@ static void plan_network_restarts(NetPlan *plan)
             if (!net_kernel_find_link(plan->kernel, *port) &&
                 !net_config_link_kind(plan->after, *port))
                 gone = *port;
+
         if (gone) {
             net_plan_warn(plan,
                           "This node does not have the link %s any more, so %s cannot work.",
@@ -241,15 +257,18 @@ static NetPlan *plan_restore(const json_t *kept, json_t *kernel)
     NetPlan *plan = net_plan_new_empty("the network", kernel, net_manager_detect_ifupdown(),
                                        present ? present : net_config_from_text(""),
                                        config_from_known_good_record(kept));
+
     PTR_EACH (const NetConfigFile, file, plan->after->files) {
         const KeptFile was =
             kept_file(json_array_get(kept_network(kept).files, EACH_INDEX(file)));
         plan_file_restore(plan, file->path, file->text,
                           (mode_t)WIRE_OR(was, mode, NET_FILE_MODE));
     }
+
     g_auto(GStrv) strays = net_config_find_unloaded_files(plan->after);
     for (char **path = strays; *path; path++)
         plan_file_restore(plan, *path, NULL, 0);
+
     plan_network_restarts(plan);
     g_auto(GStrv) lost = net_plan_removed_bridges(plan);
     for (char **bridge = lost; *bridge; bridge++)

@@ -39,6 +39,7 @@ void net_link_free(NetLink *link)
 {
     if (!link)
         return;
+
     g_free(link->name);
     g_free(link->mac);
     g_free(link->master);
@@ -108,6 +109,7 @@ static void read_link_type_and_speed(int sysfs, struct rtnl_link *source, NetLin
                                             rtnl_link_get_arptype(source), has_device);
     if (link->type != NET_LINK_PHYSICAL || link->state != NET_LINK_UP)
         return; /* for other links the kernel reports no speed, or -1 */
+
     (void)g_snprintf(path, sizeof path, "%s/speed", link->name);
     gint64 speed = proc_attribute_read_number(sysfs, path, 0);
     link->speed = speed > 0 && speed < G_MAXINT ? (int)speed : 0;
@@ -136,6 +138,7 @@ static NetLink *link_from_rtnl(struct rtnl_link *source, NetCache *links, GHashT
         .addresses = addresses ? g_strdupv((GStrv)(void *)addresses->pdata) : g_new0(char *, 1),
         .vnet = rtnl_link_get_group(source) == NET_VNET_GROUP,
     };
+
     read_link_type_and_speed(sysfs, source, link);
     if (link->type == NET_LINK_VLAN)
         link->lower = link_name_by_index(links, rtnl_link_get_link(source));
@@ -155,6 +158,7 @@ static GHashTable *group_addresses_by_link(NetCache *cache)
         char text[128];
         if (!local)
             continue;
+
         GPtrArray *list = g_hash_table_lookup(by_index, key);
         if (!list) {
             list = g_ptr_array_new_null_terminated(0, g_free, TRUE);
@@ -162,6 +166,7 @@ static GHashTable *group_addresses_by_link(NetCache *cache)
         }
         if (list->len >= ADDRESSES_MAX)
             continue;
+
         (void)nl_addr2str(local, text, sizeof text);
         /* libnl omits the prefix of a single-host address. */
         g_ptr_array_add(list,
@@ -183,6 +188,7 @@ GPtrArray *net_links_read(GError **error)
     g_autoptr(NetSocket) socket = nl_socket_alloc();
     g_autoptr(NetCache) links = NULL;
     g_autoptr(NetCache) addresses = NULL;
+
     int code = socket ? nl_connect(socket, NETLINK_ROUTE) : -NLE_NOMEM;
     if (code == 0)
         code = rtnl_link_alloc_cache(socket, AF_UNSPEC, &links);
@@ -191,6 +197,7 @@ GPtrArray *net_links_read(GError **error)
     if (code < 0)
         return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE,
                               "can't read the links over netlink: %s", nl_geterror(code));
+
     g_auto(Descriptor) sysfs = open("/sys/class/net", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     g_autoptr(GHashTable) by_index = group_addresses_by_link(addresses);
     GPtrArray *list = g_ptr_array_new_with_free_func((GDestroyNotify)net_link_free);
@@ -200,6 +207,7 @@ GPtrArray *net_links_read(GError **error)
         if (rtnl_link_get_name(source))
             g_ptr_array_add(list, link_from_rtnl(source, links, by_index, sysfs));
     }
+
     g_ptr_array_sort(list, compare_links);
     return list;
 }
@@ -269,6 +277,7 @@ NetMonitor *net_monitor_new(GMainContext *context, NetMonitorChanged changed, gp
         bind(descriptor, (const struct sockaddr *)(const void *)&address, sizeof address) < 0)
         return wire_fail_errno_null(error, WIRE_ERROR_UNAVAILABLE,
                                     "can't watch the links over netlink");
+
     NetMonitor *monitor = g_new(NetMonitor, 1);
     *monitor = (NetMonitor){
         .descriptor = g_steal_fd(&descriptor),
@@ -276,6 +285,7 @@ NetMonitor *net_monitor_new(GMainContext *context, NetMonitorChanged changed, gp
         .changed = changed,
         .user = user,
     };
+
     monitor->readable =
         gsource_attach_with_callback(g_unix_fd_source_new(monitor->descriptor, G_IO_IN),
                                      context, G_SOURCE_FUNC(on_netlink_readable), monitor);
@@ -286,6 +296,7 @@ void net_monitor_free(NetMonitor *monitor)
 {
     if (!monitor)
         return;
+
     gsource_destroy_and_clear(&monitor->readable);
     gsource_destroy_and_clear(&monitor->debounce);
     (void)close(monitor->descriptor);

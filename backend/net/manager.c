@@ -1,5 +1,6 @@
 #include "backend/net/manager.h"
 
+#include "backend/base/directory.h"
 #include "backend/base/error.h"
 #include "backend/base/proc.h"
 #include "backend/net/files.h"
@@ -37,12 +38,18 @@ static gboolean process_runs_in_our_netns(const char *command)
 {
     g_autofree char *own = g_file_read_link("/proc/self/ns/net", NULL);
 
-    DIR_EACH (pid, "/proc") {
+    /* In doubt, the daemon's state files count. */
+    g_autoptr(GPtrArray) processes = directory_list("/proc", NULL);
+    if (!processes)
+        return TRUE;
+
+    PTR_EACH (const char, pid, processes) {
         g_autofree char *path = g_strdup_printf("/proc/%s/comm", pid);
         g_autofree char *name =
             g_ascii_isdigit(*pid) ? proc_read_attribute_file(AT_FDCWD, path) : NULL;
         if (g_strcmp0(name, command) != 0)
             continue;
+
         g_autofree char *link = g_strdup_printf("/proc/%s/ns/net", pid);
         g_autofree char *namespace = g_file_read_link(link, NULL);
         if (!namespace || g_strcmp0(namespace, own) == 0)
@@ -61,6 +68,7 @@ static gboolean netplan_mentions_interface(const char *name)
 {
     g_autofree char *escaped = g_regex_escape_string(name, -1);
     g_autofree char *key = g_strdup_printf("^[^#\\n]*[\\s{\"']%s[\"']?:", escaped);
+
     g_auto(GStrv) files = net_file_list_matching_paths("/etc/netplan/*.yaml");
     for (char **file = files; *file; file++)
         if (file_matches_regex(*file, key))
@@ -105,6 +113,7 @@ gboolean net_check_link_has_no_other_manager(const json_t *kernel, const char *n
     int index = (int)ip_link(net_kernel_find_link(kernel, name)).ifindex;
     NetManager networkd = net_manager_detect_networkd(kernel, name);
     const char *manager, *how;
+
     if (netplan_mentions_interface(name) || networkd == NET_MANAGER_NETPLAN) {
         manager = "netplan";
         how = "edit /etc/netplan and run 'netplan try'";
@@ -117,6 +126,7 @@ gboolean net_check_link_has_no_other_manager(const json_t *kernel, const char *n
     } else {
         return TRUE;
     }
+
     return wire_fail_remedy(
         error, REMEDY("vnet.add"), WIRE_ERROR_UNAVAILABLE, NULL,
         "%s is managed by %s, %s: %s. Guests can use any bridge that you create "
@@ -140,6 +150,7 @@ NetManager net_manager_detect_networkd(const json_t *kernel, const char *name)
     g_autoptr(NetConfig) config = name ? NULL : net_config_load(NET_INTERFACES, NULL);
     if (config && has_non_loopback_stanza(config) && net_manager_detect_ifupdown())
         return NET_MANAGER_NONE;
+
     JSON_MEMBERS (one, link, net_kernel(kernel).links) {
         g_autofree char *file = !name || g_str_equal(one, name)
                                     ? net_manager_networkd_unit_path(kernel, one)
@@ -152,18 +163,23 @@ NetManager net_manager_detect_networkd(const json_t *kernel, const char *name)
 
 NetConfig *net_manager_load_config(const json_t *kernel, GError **error)
 {
-    gboolean exists = g_file_test(NET_INTERFACES, G_FILE_TEST_EXISTS);
-    g_autoptr(NetConfig) config = exists ? net_config_load(NET_INTERFACES, error) : NULL;
+    g_autoptr(NetConfig) config = NULL;
+    if (g_file_test(NET_INTERFACES, G_FILE_TEST_EXISTS)) {
+        config = net_config_load(NET_INTERFACES, error);
+        if (!config)
+            return NULL;
+    }
+
     gboolean installed = net_manager_detect_ifupdown() != NET_MANAGER_NONE;
-    if (exists && !config)
-        return NULL;
     if (config && installed && has_non_loopback_stanza(config))
         return g_steal_pointer(&config);
+
     JSON_MEMBERS (name, link, net_kernel(kernel).links)
         if (!net_check_link_has_no_other_manager(kernel, name, error))
             return NULL;
     if (config && installed)
         return g_steal_pointer(&config);
+
     return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE, "%s",
                           installed ? "this node has no " NET_INTERFACES
                                       ": create it with a stanza "
@@ -178,8 +194,10 @@ static gboolean require_net_manager_feature(gboolean present, const char *name,
                                             const char *what, const char *remedy,
                                             GError **error)
 {
-    return present || wire_fail(error, WIRE_ERROR_UNAVAILABLE,
-                                "network %s cannot be set up: %s; %s", name, what, remedy);
+    if (!present)
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "network %s cannot be set up: %s; %s",
+                         name, what, remedy);
+    return TRUE;
 }
 
 static gboolean has_pre_up_script(const char *name)
@@ -192,19 +210,21 @@ static gboolean check_ifupdown_supports_kind(const NetConfig *config, const char
                                              GError **error)
 {
     const char *kind = net_config_link_kind(config, name);
-    return require_net_manager_feature(
-               g_strcmp0(kind, "bridge") != 0 ||
-                   (has_pre_up_script("bridge") && has_program("brctl")),
-               name, "ifupdown needs brctl for bridges", "install the package bridge-utils",
-               error) &&
-           require_net_manager_feature(
-               g_strcmp0(kind, "bond") != 0 || has_pre_up_script("ifenslave"), name,
-               "ifupdown needs a script for bonds", "install the package ifenslave", error) &&
-           require_net_manager_feature(
-               g_strcmp0(kind, "vlan") != 0 || strchr(name, '.') || has_pre_up_script("vlan"),
-               name, "ifupdown knows a VLAN by its name",
-               "name it LINK.TAG, as eth0.20, or install the package vlan", error) &&
-           require_net_manager_feature(g_strcmp0(kind, "vxlan") != 0, name,
+
+    if (g_strcmp0(kind, "bridge") == 0)
+        return require_net_manager_feature(has_pre_up_script("bridge") && has_program("brctl"),
+                                           name, "ifupdown needs brctl for bridges",
+                                           "install the package bridge-utils", error);
+    if (g_strcmp0(kind, "bond") == 0)
+        return require_net_manager_feature(has_pre_up_script("ifenslave"), name,
+                                           "ifupdown needs a script for bonds",
+                                           "install the package ifenslave", error);
+    if (g_strcmp0(kind, "vlan") == 0)
+        return require_net_manager_feature(
+            strchr(name, '.') || has_pre_up_script("vlan"), name,
+            "ifupdown knows a VLAN by its name",
+            "name it LINK.TAG, as eth0.20, or install the package vlan", error);
+    return require_net_manager_feature(g_strcmp0(kind, "vxlan") != 0, name,
                                        "ifupdown does not know VXLANs",
                                        "install the package ifupdown2", error);
 }
@@ -224,12 +244,16 @@ gboolean net_manager_check_support(NetManager manager, const NetConfig *config,
 gboolean net_manager_check_dhcp(NetManager manager, const NetConfig *config, const char *name,
                                 GError **error)
 {
+    if (net_manager_uses_networkd(manager))
+        return TRUE;
+    if (!net_config_uses_address_method(config, name, NULL, "dhcp"))
+        return TRUE;
+    if (has_program("dhclient"))
+        return TRUE;
+
     gboolean any = manager == NET_MANAGER_IFUPDOWN; /* ifupdown2 supports only dhclient */
+    gboolean has_other = any && (has_program("dhcpcd") || has_program("udhcpc"));
     return require_net_manager_feature(
-        net_manager_uses_networkd(manager) ||
-            !net_config_uses_address_method(config, name, NULL, "dhcp") ||
-            has_program("dhclient") ||
-            (any && (has_program("dhcpcd") || has_program("udhcpc"))),
-        name, "its DHCP client is missing",
+        has_other, name, "its DHCP client is missing",
         any ? "install the package dhcpcd-base" : "install the package isc-dhcp-client", error);
 }

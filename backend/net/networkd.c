@@ -25,9 +25,13 @@ enum { SETTLE_SECONDS = 30, POLL_MS = 250 };
 static gboolean append_unit_file_lines(json_t *lines, const char *path, GError **error)
 {
     g_autofree char *text = net_file_read(path, error);
+    if (!text)
+        return FALSE;
+
     g_autoptr(GString) joined = g_string_new(text);
     (void)g_string_replace(joined, "\\\n", " ", 0);
     g_auto(GStrv) each = g_strsplit(g_strchomp(joined->str), "\n", -1);
+
     const char *section = "";
     for (char **line = each; *line; line++) {
         if (*g_strstrip(*line) == '[')
@@ -38,7 +42,7 @@ static gboolean append_unit_file_lines(json_t *lines, const char *path, GError *
             lines, networkd_line_json(&(NetworkdLine){*line, section, g_strstrip(halves[0]),
                                                       g_strstrip(halves[1])}));
     }
-    return text != NULL;
+    return TRUE;
 }
 
 json_t *networkd_read(const char *path, GError **error)
@@ -47,6 +51,7 @@ json_t *networkd_read(const char *path, GError **error)
     g_autofree char *name = g_path_get_basename(path);
     g_autofree char *pattern =
         g_strdup_printf("{/usr/lib,/run,/etc}/systemd/network/%s.d/*.conf", name);
+
     /* Drop-ins apply in name order, and one in /etc overrides one of the same name
      * elsewhere. */
     g_autoptr(GTree) dropins = g_tree_new((GCompareFunc)strcmp);
@@ -54,11 +59,13 @@ json_t *networkd_read(const char *path, GError **error)
     (void)glob(pattern, GLOB_BRACE, NULL, &found);
     for (size_t i = 0; i < found.gl_pathc; i++)
         g_tree_insert(dropins, strrchr(found.gl_pathv[i], '/'), found.gl_pathv[i]);
+
     gboolean ok = append_unit_file_lines(lines, path, error);
     for (GTreeNode *node = g_tree_node_first(dropins); ok && node;
          node = g_tree_node_next(node))
-        ok = !g_file_test(g_tree_node_value(node), G_FILE_TEST_IS_REGULAR) ||
-             append_unit_file_lines(lines, g_tree_node_value(node), error);
+        if (g_file_test(g_tree_node_value(node), G_FILE_TEST_IS_REGULAR))
+            ok = append_unit_file_lines(lines, g_tree_node_value(node), error);
+
     globfree(&found);
     return ok ? g_steal_pointer(&lines) : NULL;
 }
@@ -68,6 +75,7 @@ static gboolean is_default_gateway(const json_t *lines, size_t index)
 {
     while (index > 0 && *networkd_line(json_array_get(lines, index)).text != '[')
         index--;
+
     while (++index < json_array_size(lines)) {
         const NetworkdLine line = networkd_line(json_array_get(lines, index));
         if (*line.text == '[')
@@ -86,6 +94,7 @@ static const char *ifupdown_option_for_networkd_line(const json_t *lines, size_t
     if (!text_is_any(line.section, "[Network]", "[Address]", "[Route]") ||
         !strpbrk(line.value, ".:") || g_str_has_suffix(line.value, "/0"))
         return NULL;
+
     if (g_str_equal(line.key, "Gateway"))
         return is_default_gateway(lines, index) ? "gateway" : NULL;
     if (g_str_equal(line.key, "Address"))
@@ -100,6 +109,7 @@ static void append_family_stanza(GString *out, const char *name, const json_t *l
 {
     gboolean is_ipv4 = g_str_equal(family, "inet"), dhcp = FALSE;
     g_autoptr(GString) options = g_string_new(NULL);
+
     for (size_t i = 0; i < json_array_size(lines); i++) {
         const NetworkdLine line = networkd_line(json_array_get(lines, i));
         const char *option = ifupdown_option_for_networkd_line(lines, i);
@@ -114,6 +124,7 @@ static void append_family_stanza(GString *out, const char *name, const json_t *l
                  g_ascii_string_to_unsigned(line.value, 10, 1, G_MAXINT, NULL, NULL))
             g_string_append_printf(options, "\tmtu %s\n", line.value);
     }
+
     if (is_ipv4 || dhcp || options->len)
         g_string_append_printf(out, "iface %s %s %s\n%s", name, family,
                                dhcp                                 ? "dhcp"
@@ -150,10 +161,12 @@ void networkd_add_links_to_config(NetConfig *config, const json_t *kernel)
             path && !net_config_has_network(config, name) ? networkd_read(path, NULL) : NULL;
         if (!lines)
             continue;
+
         g_autofree char *text = networkd_to_stanzas(name, lines);
         (void)net_config_add_file(config, path, text, FALSE);
         json_object_set(added, name, link);
     }
+
     JSON_MEMBERS (name, link, added) {
         gboolean is_bridge = g_str_equal(net_kernel_link_kind(link), "bridge");
         if (is_bridge || g_str_equal(net_kernel_link_kind(link), "bond"))
@@ -191,10 +204,12 @@ gboolean networkd_run_netplan_generate(GError **error)
         if (link(units.gl_pathv[i], saved) < 0)
             break;
     }
+
     mode_t mask = program_reset_umask();
     gboolean done = program_run((const char *[]){"netplan", "generate", NULL},
                                 NET_APPLY_SECONDS, NULL, error);
     (void)umask(mask);
+
     for (size_t i = 0; i < units.gl_pathc; i++)
         restore_unit_file_if_unchanged(units.gl_pathv[i]);
     globfree(&units);
@@ -229,15 +244,19 @@ gboolean networkd_apply(const NetTransition *transition, GError **error)
 {
     g_auto(GStrv) names = net_config_changed_networks(transition->from, transition->to);
     g_autoptr(GError) failure = NULL;
-    if ((transition->manager == NET_MANAGER_NETPLAN && !networkd_run_netplan_generate(error)) ||
-        !program_run((const char *[]){"networkctl", "reload", NULL}, NET_APPLY_SECONDS, NULL,
+
+    if (transition->manager == NET_MANAGER_NETPLAN && !networkd_run_netplan_generate(error))
+        return FALSE;
+    if (!program_run((const char *[]){"networkctl", "reload", NULL}, NET_APPLY_SECONDS, NULL,
                      error))
         return FALSE;
+
     for (char **name = names; *name; name++)
         if (!net_config_has_network(transition->to, *name) &&
             net_kernel_find_link(transition->kernel, *name))
             (void)net_kernel_run_iproute2(NET_IP("link", "delete", "dev", *name),
                                           transition->job);
+
     Waiter waiter =
         waiter_with_retry_timeout(NULL, SETTLE_SECONDS, POLL_MS * G_TIME_SPAN_MILLISECOND);
     do {

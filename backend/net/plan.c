@@ -17,6 +17,7 @@ void net_plan_free(NetPlan *plan)
 {
     if (!plan)
         return;
+
     g_free(plan->network);
     json_decref(plan->kernel);
     net_config_free(plan->before);
@@ -73,6 +74,7 @@ static gboolean read_options(NetPlan *plan, const NetChange *change, json_t *opt
         if (!equals || equals == *option)
             return wire_fail_field(error, WIRE_ERROR_PARAMS, "options",
                                    "'%s' is not OPTION=VALUE, such as mtu=9000", *option);
+
         g_autofree char *name = g_strndup(*option, (gsize)(equals - *option));
         g_autofree char *value = g_strstrip(g_strdup(equals + 1));
         if (!net_plan_check_option(plan, g_strdelimit(name, "_", '-'), value, error))
@@ -82,6 +84,7 @@ static gboolean read_options(NetPlan *plan, const NetChange *change, json_t *opt
             return wire_fail_field(error, WIRE_ERROR_PARAMS, "options",
                                    "%s %s is not of the family %s", name, value,
                                    change->family);
+
         append_option_value(options, name, value);
     }
     return TRUE;
@@ -111,6 +114,7 @@ static const char *default_address_family(const NetPlan *plan, const NetChange *
     const char *method = first_option_value(options, "method");
     g_auto(GStrv) inet = get_given_option_values(options, "address", "inet");
     const InterfaceStanza *first = net_config_nth_stanza(plan->before, plan->network, NULL, 0);
+
     if (change->family)
         return change->family;
     if (g_strcmp0(method, "auto") == 0)
@@ -143,12 +147,14 @@ static void set_option(NetPlan *plan, const char *family, const char *option,
     static const char *const none[] = {NULL};
     const InterfaceStanza *stanza;
     gboolean written = FALSE;
+
     for (guint i = 0; (stanza = stanza_at(plan, family, i)); i++) {
         if (!interface_stanza_value(stanza, option) || (written && net_option_is_hook(option)))
             continue;
         net_config_set_values(plan->after, stanza, option, written ? none : values);
         written = TRUE;
     }
+
     if (!written && *values)
         net_config_set_values(plan->after, ensure_stanza(plan, family, 0), option, values);
 }
@@ -159,6 +165,7 @@ static void remove_addresses(NetPlan *plan, const char *family, guint nth)
                                           "network", "pointopoint", "gateway"};
     for (size_t i = 0; i < G_N_ELEMENTS(options); i++)
         net_config_set_option(plan->after, stanza_at(plan, family, nth), options[i], NULL);
+
     const InterfaceStanza *stanza = stanza_at(plan, family, nth);
     if (!stanza->options->len && stanza != stanza_at(plan, NULL, 0) &&
         !strstr("dhcp auto", stanza->method))
@@ -175,17 +182,20 @@ static void set_addresses_in_stanzas(NetPlan *plan, const char *family, char *co
     g_autoptr(GPtrArray) stanzas = net_config_find_stanzas(plan->after, plan->network, family);
     for (guint i = stanzas->len; i-- > used;)
         remove_addresses(plan, family, i);
+
     for (guint i = 0; i < used; i++) {
         const char *const one[] = {addresses[i], NULL};
         const char *old = interface_stanza_value(ensure_stanza(plan, family, i), "address");
         gboolean renumbered = g_strcmp0(old, addresses[i]) != 0;
         net_config_set_values(plan->after, stanza_at(plan, family, i), "address",
                               single ? one : (const char *const *)addresses);
+
         /* Remove the options that would override the new prefix length. */
         for (const char *const *stale =
                  (const char *const[]){"netmask", "broadcast", "network", NULL};
              *stale && renumbered && strchr(addresses[i], '/'); stale++)
             net_config_set_option(plan->after, stanza_at(plan, family, i), *stale, NULL);
+
         if (*stanza_at(plan, family, i)->method)
             net_config_set_method(plan->after, stanza_at(plan, family, i), "static");
     }
@@ -206,6 +216,7 @@ static gboolean set_address_method(NetPlan *plan, const char *family, const json
     if (strcmp(method, "auto") == 0 && strcmp(family, "inet6") != 0)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "options",
                                "method=auto requires the family inet6");
+
     if (strcmp(method, "static") != 0) {
         set_addresses_in_stanzas(plan, family, addresses);
         net_config_set_method(plan->after, ensure_stanza(plan, family, 0), method);
@@ -223,6 +234,7 @@ static void set_option_per_address_family(NetPlan *plan, const char *main,
         g_auto(GStrv) values = get_given_option_values(options, name, families[i]);
         if (!*values && (first_option_value(options, name) || strcmp(families[i], main) != 0))
             continue;
+
         if (strcmp(name, "address") == 0)
             set_addresses_in_stanzas(plan, families[i], values);
         else
@@ -246,8 +258,10 @@ static gboolean edit_network(NetPlan *plan, const NetChange *change, json_t *opt
     add_implied_options(plan, options);
     if (!net_config_has_network(plan->after, plan->network))
         net_config_add_stanza(plan->after, plan->network, main, TRUE);
+
     if (!set_address_method(plan, main, options, error))
         return FALSE;
+
     JSON_MEMBERS (name, unused, options) {
         g_auto(GStrv) values = get_given_option_values(options, name, NULL);
         if (is_per_family_option(name))
@@ -255,10 +269,12 @@ static gboolean edit_network(NetPlan *plan, const NetChange *change, json_t *opt
         else if (strcmp(name, "method") != 0)
             set_option(plan, change->family, name, (const char *const *)values);
     }
+
     if (!net_plan_move_port_config_to_master(
             plan, has_options_for_address_family(options, main, "inet"),
             has_options_for_address_family(options, main, "inet6"), error))
         return FALSE;
+
     net_plan_keep_slaac(plan);
     net_plan_propagate_mtu(plan);
     return net_plan_check_new_config(plan, error);
@@ -289,11 +305,13 @@ gboolean net_plan_choose_bridge_name(NetPlan *plan, const NetChange *change, GEr
     if (!net_kernel_find_link(plan->kernel, nic))
         return wire_fail_remedy(error, REMEDY("link.list"), WIRE_ERROR_NOT_FOUND, "network",
                                 "this node has no link %s: 'gantry link ls' lists them", nic);
+
     for (guint number = 1; !change->bridge && is_network_name_in_use(plan, name); number++)
         text_set_printf(&name, "vmbr%u", number);
     if (is_network_name_in_use(plan, name))
         return wire_fail_field(error, WIRE_ERROR_STATE, "name",
                                "%s exists already: choose another name for the bridge", name);
+
     text_replace_owned(&plan->network, g_steal_pointer(&name));
     return net_plan_check_name(plan->network, error);
 }
@@ -304,9 +322,12 @@ static gboolean apply_change_to_planned_config(NetPlan *plan, const NetChange *c
     g_autoptr(json_t) options = json_object();
     if (!read_options(plan, change, options, error))
         return FALSE;
+
     switch (change->action) {
     case NET_SET:
-        return check_network_exists(plan, error) && edit_network(plan, change, options, error);
+        if (!check_network_exists(plan, error))
+            return FALSE;
+        return edit_network(plan, change, options, error);
     case NET_ADD:
         if (!net_plan_check_name(plan->network, error))
             return FALSE;
@@ -319,13 +340,17 @@ static gboolean apply_change_to_planned_config(NetPlan *plan, const NetChange *c
         return edit_network(plan, change, options, error);
     case NET_BRIDGE:
         append_option_value(options, "bridge-ports", change->network);
-        return net_plan_choose_bridge_name(plan, change, error) &&
-               edit_network(plan, change, options, error);
+        if (!net_plan_choose_bridge_name(plan, change, error))
+            return FALSE;
+        return edit_network(plan, change, options, error);
     case NET_REMOVE:
         break;
     }
+
     net_config_remove_network(plan->after, plan->network);
-    return check_network_exists(plan, error) && net_plan_check_removal(plan, error);
+    if (!check_network_exists(plan, error))
+        return FALSE;
+    return net_plan_check_removal(plan, error);
 }
 
 gboolean net_plan_set_options(NetPlan *plan, const char *family, const char *const *options,
@@ -357,6 +382,7 @@ gboolean net_plan_collect_files(NetPlan *plan, GError **error)
                              INTERFACES_MAX);
         if (strcmp(was->text, is->text) == 0)
             continue;
+
         g_autofree char *difference = interfaces_diff(was->text, is->text);
         g_string_append(plan->difference, difference);
         g_ptr_array_add(plan->files, net_file_new(is->path, is->text));
@@ -400,15 +426,19 @@ gboolean net_plan_check_managers(NetPlan *plan, GError **error)
     g_autoptr(GError) missing = NULL;
     if (!net_manager_check_dhcp(plan->manager, plan->after, plan->network, &missing))
         net_plan_warn(plan, "%s.", missing->message);
+
     g_auto(GStrv) names = net_config_changed_networks(plan->before, plan->after);
     for (char **name = names; *name; name++) {
         g_auto(GStrv) ports = net_config_list_member_links(plan->after, *name);
         for (char **port = ports; *port; port++)
             if (!net_check_link_has_no_other_manager(plan->kernel, *port, error))
                 return FALSE;
-        if (!net_check_link_has_no_other_manager(plan->kernel, *name, error) ||
-            (net_config_has_network(plan->after, *name) &&
-             !net_manager_check_support(plan->manager, plan->after, *name, error)))
+
+        if (!net_check_link_has_no_other_manager(plan->kernel, *name, error))
+            return FALSE;
+        if (!net_config_has_network(plan->after, *name))
+            continue;
+        if (!net_manager_check_support(plan->manager, plan->after, *name, error))
             return FALSE;
     }
     return TRUE;

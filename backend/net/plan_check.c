@@ -38,20 +38,29 @@ static gboolean is_one_typo_apart(const char *a, const char *b)
 {
     while (*a && *a == *b)
         a++, b++;
-    return (*a && strcmp(a + 1, b) == 0) || (*b && strcmp(a, b + 1) == 0) ||
-           (*a && *b &&
-            (strcmp(a + 1, b + 1) == 0 ||
-             (a[0] == b[1] && a[1] == b[0] && strcmp(a + 2, b + 2) == 0)));
+
+    if (*a && strcmp(a + 1, b) == 0)
+        return TRUE;
+    if (*b && strcmp(a, b + 1) == 0)
+        return TRUE;
+    if (!*a || !*b)
+        return FALSE;
+
+    const gboolean replaced = strcmp(a + 1, b + 1) == 0;
+    const gboolean swapped = a[0] == b[1] && a[1] == b[0] && strcmp(a + 2, b + 2) == 0;
+    return replaced || swapped;
 }
 
 static gboolean check_known_option(NetPlan *plan, const char *option, GError **error)
 {
     if (g_strv_contains(common_options, option))
         return TRUE;
+
     for (const char *const *known = common_options; *known; known++)
         if (is_one_typo_apart(option, *known))
             return wire_fail_field(error, WIRE_ERROR_PARAMS, "options",
                                    "there is no option %s: did you mean %s?", option, *known);
+
     net_plan_warn(plan,
                   "Gantry does not know the option %s and cannot check that it takes effect.",
                   option);
@@ -65,6 +74,7 @@ static const char *explain_invalid_value(const char *option, const char *value)
     guint8 bytes[16];
     guint prefix;
     gboolean address = net_address_parse(value, &family, bytes, &prefix);
+
     if (strcmp(option, "address") == 0 && !address)
         return "not an address with a prefix length, such as 192.0.2.10/24";
     if (strcmp(option, "gateway") == 0 && !address)
@@ -80,6 +90,7 @@ static const char *explain_invalid_value(const char *option, const char *value)
     if (strcmp(option, "vlan-id") == 0 &&
         !g_ascii_string_to_unsigned(value, 10, 1, TAG_MAX, NULL, NULL))
         return "not a number from 1 to 4094";
+
     /* ifupdown's scripts pass these values to a shell. */
     if (text_is_any(option, "bridge-ports", "bond-slaves", "vlan-raw-device") &&
         g_regex_match_simple("(^|\\s)-|[/:,;$`]", value, G_REGEX_RAW, 0))
@@ -94,6 +105,7 @@ gboolean net_plan_check_option(NetPlan *plan, const char *option, const char *va
         return FALSE;
     if (!*value)
         return TRUE;
+
     const char *fault = explain_invalid_value(option, value);
     if (fault)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "options", "%s %s: %s", option, value,
@@ -104,12 +116,17 @@ gboolean net_plan_check_option(NetPlan *plan, const char *option, const char *va
 gboolean net_plan_check_name(const char *name, GError **error)
 {
     size_t length = strlen(name);
-    return (length > 0 && length < IFNAMSIZ && *name != '-' && *name != '.' &&
-            strspn(name, G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "._-") == length) ||
-           wire_fail_field(error, WIRE_ERROR_PARAMS, "network",
-                           "'%s' is not a valid network name: use up to 15 letters, digits, "
-                           "dots and dashes, such as vmbr1, eno1.20 or bond0",
-                           name);
+    const gboolean fits = length > 0 && length < IFNAMSIZ;
+    const gboolean plain =
+        strspn(name, G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "._-") == length;
+
+    if (!fits || !plain || *name == '-' || *name == '.')
+        return wire_fail_field(
+            error, WIRE_ERROR_PARAMS, "network",
+            "'%s' is not a valid network name: use up to 15 letters, digits, "
+            "dots and dashes, such as vmbr1, eno1.20 or bond0",
+            name);
+    return TRUE;
 }
 
 /* ---- checking the resulting configuration ---- */
@@ -150,13 +167,16 @@ static gboolean check_link_kind_and_role(const NetPlan *plan, GError **error)
     const char *old_kind = net_config_link_kind(plan->before, name);
     const json_t *link = net_kernel_find_link(plan->kernel, name);
     const char *master = net_config_master_of_port(plan->after, name);
-    if (!kind && !old_kind && !link && !planned_option_value(plan, "pre-up") &&
-        !planned_option_value(plan, "link-type") && !planned_option_value(plan, "ovs-type") &&
-        !planned_option_value(plan, "vrf-table"))
+    const gboolean made_by_option =
+        planned_option_value(plan, "pre-up") || planned_option_value(plan, "link-type") ||
+        planned_option_value(plan, "ovs-type") || planned_option_value(plan, "vrf-table");
+
+    if (!kind && !old_kind && !link && !made_by_option)
         return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "network",
                                "this node has no link %s, and no option creates one: for a "
                                "bridge add bridge-ports=NIC or bridge-ports=none",
                                name);
+
     if (!kind && old_kind && net_config_has_network(plan->before, name))
         return wire_fail_field(
             error, WIRE_ERROR_STATE, "options",
@@ -167,6 +187,7 @@ static gboolean check_link_kind_and_role(const NetPlan *plan, GError **error)
         return wire_fail_field(error, WIRE_ERROR_STATE, "options",
                                "%s exists and is not a %s: give the %s a name of its own", name,
                                kind, kind);
+
     if (master && is_option_changed(plan, NULL, "address") &&
         planned_option_value(plan, "address"))
         return wire_fail_field(
@@ -201,11 +222,13 @@ static gboolean check_gateway(NetPlan *plan, const InterfaceStanza *stanza, GErr
     g_autoptr(GPtrArray) all = net_config_find_stanzas(plan->after, NULL, stanza->family);
     if (!gateway)
         return TRUE;
+
     gboolean is_new = is_option_changed(plan, stanza->family, "gateway");
     if (is_new && !interface_stanza_value(stanza, "address"))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "options",
                                "the gateway %s needs a static address of its family on %s",
                                gateway, plan->network);
+
     PTR_EACH (const InterfaceStanza, other, is_new ? all : NULL) {
         const char *theirs = interface_stanza_value(other, "gateway");
         if (other != stanza && theirs &&
@@ -217,6 +240,7 @@ static gboolean check_gateway(NetPlan *plan, const InterfaceStanza *stanza, GErr
                 "add metric=100 to make %s a fallback",
                 other->name, theirs, gateway);
     }
+
     if (!net_plan_is_gateway_on_link(plan, stanza, gateway))
         net_plan_warn(plan,
                       "The gateway %s is in no network of %s. It works only if it is on the "
@@ -263,9 +287,11 @@ static void warn_of_unusual_config(NetPlan *plan)
     g_auto(GStrv) ports = net_config_list_member_links(plan->after, name);
     g_auto(GStrv) addresses = net_config_addresses(plan->after, name, NULL);
     g_autofree char *parent = net_config_parent_link(plan->after, name);
+
     for (char **port = ports; *port; port++)
         warn_if_link_missing(plan, *port);
     warn_if_link_missing(plan, parent);
+
     for (char **address = addresses; *address; address++)
         if (!strchr(*address, '/'))
             net_plan_warn(plan, "The address %s has no prefix, such as /24.", *address);
@@ -274,10 +300,12 @@ static void warn_of_unusual_config(NetPlan *plan)
         net_plan_warn(plan, "No 'auto' line names %s, so it does not come up at boot.", name);
     if (is_option_changed(plan, NULL, "mtu") && find_guest_port(plan))
         net_plan_warn(plan, "Running guests on %s see the new MTU when they next start.", name);
+
     for (const char *const *option = (const char *[]){"bridge-pvid", "bridge-access", NULL};
          *option && plan->manager == NET_MANAGER_IFUPDOWN; option++)
         if (planned_option_value(plan, *option))
             net_plan_warn(plan, "ifupdown ignores %s. Install ifupdown2 for that.", *option);
+
     PTR_EACH (const NetConfigFile, file, plan->after->files)
         warn_of_unknown_directives(plan, file);
 }
@@ -285,11 +313,15 @@ static void warn_of_unusual_config(NetPlan *plan)
 gboolean net_plan_check_new_config(NetPlan *plan, GError **error)
 {
     g_autoptr(GPtrArray) stanzas = net_config_find_stanzas(plan->after, plan->network, NULL);
-    if (!check_required_options(plan, error) || !check_link_kind_and_role(plan, error))
+
+    if (!check_required_options(plan, error))
+        return FALSE;
+    if (!check_link_kind_and_role(plan, error))
         return FALSE;
     PTR_EACH (const InterfaceStanza, stanza, stanzas)
         if (!check_gateway(plan, stanza, error))
             return FALSE;
+
     warn_of_unusual_config(plan);
     return TRUE;
 }
@@ -300,16 +332,19 @@ gboolean net_plan_check_removal(NetPlan *plan, GError **error)
     g_autoptr(GPtrArray) stanzas = net_config_find_stanzas(plan->after, NULL, NULL);
     g_auto(GStrv) addresses =
         net_kernel_addresses(net_kernel_find_link(plan->kernel, name), NULL);
+
     if (port)
         return wire_fail_field(
             error, WIRE_ERROR_STATE, "network",
             "guest interface %s is plugged into %s: stop that guest, or give it another bridge",
             port, name);
+
     PTR_EACH (const InterfaceStanza, upper, stanzas)
         if (net_config_is_stacked_on(plan->after, upper->name, name))
             return wire_fail_field(error, WIRE_ERROR_STATE, "network",
                                    "network %s is built on %s: change or remove %s first",
                                    upper->name, name, upper->name);
+
     for (char **address = addresses; *address; address++)
         net_plan_warn(plan, "This node loses the address %s.", *address);
     return TRUE;

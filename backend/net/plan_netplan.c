@@ -49,6 +49,7 @@ static const yaml_node_t *find_device(Source *source, const char *id)
     static const char *const types[] = {"ethernets", "bonds", "vlans"};
     const yaml_node_t *network = find_yaml_mapping_value(
         source, yaml_document_get_root_node(&source->document), "network");
+
     for (size_t i = 0; i < G_N_ELEMENTS(types); i++) {
         const yaml_node_t *device = find_yaml_mapping_value(
             source, find_yaml_mapping_value(source, network, types[i]), id);
@@ -78,6 +79,7 @@ static const char *split_netplan_keys_kept_or_moved(Source *source, const yaml_n
     gboolean is_flow = device->data.mapping.style == YAML_FLOW_MAPPING_STYLE;
     const yaml_node_pair_t *top = device->data.mapping.pairs.top;
     const char *end = NULL;
+
     for (const yaml_node_pair_t *pair = device->data.mapping.pairs.start; pair < top; pair++) {
         const yaml_node_t *key = yaml_node_at(source, pair->key);
         const char *start = text_at_yaml_mark(source, key->start_mark);
@@ -86,15 +88,18 @@ static const char *split_netplan_keys_kept_or_moved(Source *source, const yaml_n
                                             ? yaml_node_at(source, pair[1].key)->start_mark
                                             : device->end_mark);
         g_autofree char *text = g_strchomp(g_strndup(start, (gsize)MAX(end - start, 0)));
+
         /* Comments after the last key belong to what follows. */
         for (char *last; pair + 1 == top && (last = strrchr(text, '\n')) &&
                          last[strspn(last, "\n \t")] == '#';
              g_strchomp(text))
             *last = '\0';
+
         const gboolean moves = g_regex_match_simple(MOVED_KEYS, yaml_scalar_text(key), 0, 0);
         text_append_item(moves ? moved : kept, separator, "%s", text);
         end = start + strlen(text);
     }
+
     return is_flow ? text_at_yaml_mark(source, device->end_mark) : end;
 }
 
@@ -134,6 +139,7 @@ static gboolean move_netplan_settings_to_bridge(NetPlan *plan, Source *source,
         g_strdup_printf("%.*s_%s.yaml", (int)(strlen(source->path) - strlen(".yaml")),
                         source->path, plan->network);
     g_autoptr(GString) kept = g_string_new(NULL), moved = g_string_new(NULL);
+
     if (g_regex_match_simple("^[^#\\n]*[:-] +&\\w", source->text,
                              G_REGEX_MULTILINE | G_REGEX_RAW, 0))
         return wire_fail(
@@ -143,6 +149,7 @@ static gboolean move_netplan_settings_to_bridge(NetPlan *plan, Source *source,
     if (g_file_test(path, G_FILE_TEST_EXISTS))
         return wire_fail(error, WIRE_ERROR_STATE,
                          "%s exists already: choose another name for the bridge", path);
+
     const char *mtu = net_config_value(plan->after, plan->network, NULL, "mtu");
     if (is_first)
         g_string_append_printf(
@@ -151,11 +158,13 @@ static gboolean move_netplan_settings_to_bridge(NetPlan *plan, Source *source,
             separator);
     if (is_first && mtu)
         text_append_item(moved, separator, "mtu: %s", mtu);
+
     const char *end = split_netplan_keys_kept_or_moved(source, device, separator, kept, moved);
     if (!moved->len)
         return TRUE;
     if (is_first && mtu && !find_yaml_mapping_value(source, device, "mtu"))
         text_append_item(kept, separator, "mtu: %s", mtu);
+
     g_autofree char *match =
         build_yaml_to_match_only_one_nic(plan, source, device, id, column / 3);
     g_autofree char *port =
@@ -164,8 +173,10 @@ static gboolean move_netplan_settings_to_bridge(NetPlan *plan, Source *source,
     g_autofree char *bridge = g_strdup_printf(
         "network:\n%s%*sbridges:\n%*s\"%s\":\n%*s%s%s%s\n", match, column / 3, "",
         column * 2 / 3, "", plan->network, column, "", open, moved->str, close);
+
     net_plan_add_file(plan, source->path, port, 0600);
     net_plan_add_file(plan, path, bridge, 0600);
+
     if (g_str_has_suffix(source->path, "/50-cloud-init.yaml") &&
         g_file_test(CLOUD_INIT, G_FILE_TEST_IS_DIR)) {
         net_plan_add_file(plan, CLOUD_INIT "/99-gantry-network.cfg",
@@ -187,17 +198,22 @@ static gboolean move_netplan_device_keys_to_bridge(NetPlan *plan, const char *pa
     yaml_parser_t parser;
     if (!text)
         return FALSE;
+
     (void)yaml_parser_initialize(&parser);
     yaml_parser_set_input_string(&parser, (const unsigned char *)text, strlen(text));
-    gboolean ok = yaml_parser_load(&parser, &source.document) ||
-                  wire_fail(error, WIRE_ERROR_CONFIG, "%s, line %zu: %s", path,
-                            parser.problem_mark.line + 1, parser.problem);
+    gboolean ok = yaml_parser_load(&parser, &source.document);
+    if (!ok)
+        wire_error_set(error, WIRE_ERROR_CONFIG, "%s, line %zu: %s", path,
+                       parser.problem_mark.line + 1, parser.problem);
     yaml_parser_delete(&parser);
     if (!ok)
         return FALSE;
+
     const yaml_node_t *device = find_device(&source, id);
-    ok = !device || move_netplan_settings_to_bridge(plan, &source, device, id, !*found, error);
-    *found |= device != NULL;
+    if (device) {
+        ok = move_netplan_settings_to_bridge(plan, &source, device, id, !*found, error);
+        *found = TRUE;
+    }
     yaml_document_delete(&source.document);
     return ok;
 }

@@ -44,6 +44,7 @@ static void plan_networkd_bridge_and_port(NetPlan *plan, const char *nic, const 
     g_autofree char *netdev = g_strdup_printf(NETDEV "MACAddress=%s\n", plan->network, mac);
     g_autoptr(GString) port = g_string_new(NULL), bridge = g_string_new(NULL),
                        stacked = g_string_new(NULL);
+
     g_string_printf(port, MATCH, nic);
     g_string_printf(bridge, MATCH, plan->network);
     WIRE_EACH (networkd_line, line, lines) {
@@ -55,6 +56,7 @@ static void plan_networkd_bridge_and_port(NetPlan *plan, const char *nic, const 
                                    line.text);
     }
     g_string_append_printf(port, "[Network]\nBridge=%s\n%s", plan->network, stacked->str);
+
     add_unit_file(plan, plan->network, ".netdev", netdev);
     add_unit_file(plan, plan->network, ".network", bridge->str);
     add_unit_file(plan, nic, ".network", port->str);
@@ -72,6 +74,7 @@ static void add_dhcp_iaid_drop_in(NetPlan *plan, const json_t *link)
     const char *line = lease ? strstr(lease, key) : NULL;
     if (!line)
         return;
+
     g_autofree char *text = g_strdup_printf("[DHCPv4]\nIAID=0x%.8s\n", line + strlen(key));
     g_autofree char *path =
         g_strconcat(plan->manager == NET_MANAGER_NETPLAN ? UNITS NETPLAN_UNIT : OWN_UNIT,
@@ -87,6 +90,7 @@ static void add_stanzas_from_networkd_file(NetConfig *config, const char *name,
     g_autofree char *text = networkd_to_stanzas(name, lines);
     const InterfaceStanza *stanza;
     (void)net_config_add_file(config, name, text, FALSE);
+
     for (guint i = 0; (stanza = net_config_nth_stanza(config, name, NULL, i)); i++) {
         gboolean has_lease = FALSE;
         WIRE_EACH (ip_address, address, ip_link(link).addr_info)
@@ -104,6 +108,7 @@ static gboolean plan_netplan_bridge(NetPlan *plan, const char *nic, const char *
     g_autofree char *unit = g_path_get_basename(path);
     g_autofree char *id =
         g_uri_unescape_segment(unit + strlen(NETPLAN_UNIT), strrchr(unit, '.'), NULL);
+
     JSON_MEMBERS (name, link, net_kernel(plan->kernel).links) {
         g_autofree char *other = net_manager_networkd_unit_path(plan->kernel, name);
         if (!g_str_equal(name, nic) && g_strcmp0(other, path) == 0)
@@ -112,6 +117,7 @@ static gboolean plan_netplan_bridge(NetPlan *plan, const char *nic, const char *
                              "each its own in /etc/netplan",
                              nic, name);
     }
+
     return net_plan_add_netplan_bridge(plan, id ? id : nic, error);
 }
 
@@ -119,12 +125,15 @@ static gboolean plan_netplan_bridge(NetPlan *plan, const char *nic, const char *
  * large frames. */
 static void pin_current_mtu(json_t *lines, const json_t *link)
 {
-    const int mtu = (int)WIRE_OR(ip_link(link), mtu, ETHERMTU);
+    const IpLink present = ip_link(link);
+    const int mtu = (int)WIRE_OR(present, mtu, ETHERMTU);
+
     WIRE_EACH (networkd_line, line, lines)
         if (g_str_equal(line.section, "[Link]") && g_str_equal(line.key, "MTUBytes"))
             return;
     if (mtu == ETHERMTU)
         return;
+
     g_autofree char *text = g_strdup_printf("MTUBytes=%d", mtu);
     json_array_append_new(lines,
                           networkd_line_json(&(NetworkdLine){"[Link]", "[Link]", "", ""}));
@@ -135,21 +144,25 @@ static void pin_current_mtu(json_t *lines, const json_t *link)
 static gboolean plan_bridge_on_nic(NetPlan *plan, const char *nic, GError **error)
 {
     const json_t *link = net_kernel_find_link(plan->kernel, nic);
-    const char *mac = ip_link(link).address, *master = WIRE_OR(ip_link(link), master, NULL);
+    const IpLink present = ip_link(link);
+    const char *mac = present.address, *master = WIRE_OR(present, master, NULL);
     g_autofree char *path = net_manager_networkd_unit_path(plan->kernel, nic);
     g_autofree char *radio = g_build_filename("/sys/class/net", nic, "phy80211", NULL);
+
     if (master)
         return wire_fail_field(error, WIRE_ERROR_STATE, "network", "%s is already a port of %s",
                                nic, master);
-    if (!path || !g_str_equal(ip_link(link).link_type, "ether") ||
+    if (!path || !g_str_equal(present.link_type, "ether") ||
         g_str_equal(net_kernel_link_kind(link), "bridge") ||
         g_file_test(radio, G_FILE_TEST_EXISTS))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "network",
                                "cannot bridge %s: it is not a wired NIC, a bond or a VLAN",
                                nic);
+
     g_autoptr(json_t) lines = networkd_read(path, error);
     if (!lines)
         return FALSE;
+
     pin_current_mtu(lines, link);
     add_stanzas_from_networkd_file(plan->before, nic, lines, link);
     add_stanzas_from_networkd_file(plan->after, nic, NULL, NULL);
@@ -158,9 +171,11 @@ static gboolean plan_bridge_on_nic(NetPlan *plan, const char *nic, GError **erro
                                   net_config_value(plan->before, nic, NULL, "mtu"));
     net_config_set_network_option(plan->after, plan->network, "bridge-ports", nic);
     net_config_set_network_option(plan->after, plan->network, "hwaddress", mac);
+
     add_dhcp_iaid_drop_in(plan, link);
     if (plan->manager == NET_MANAGER_NETPLAN)
         return plan_netplan_bridge(plan, nic, path, error);
+
     plan_networkd_bridge_and_port(plan, nic, mac, lines);
     net_plan_warn(plan,
                   "%s no longer applies to %s: make later changes in " OWN_UNIT "%s.network.",
@@ -194,14 +209,17 @@ static gboolean plan_portless_bridge(NetPlan *plan, gboolean adds, GError **erro
     g_autofree char *path = portless_bridge_config_path(plan->manager, name),
                     *text = portless_bridge_config_text(plan->manager, name),
                     *netdev = g_strdup_printf(NETDEV, name);
+
     if (!net_plan_check_name(name, error))
         return FALSE;
     if (adds && net_kernel_find_link(plan->kernel, name))
         return wire_fail_field(error, WIRE_ERROR_STATE, "network",
                                "%s exists already: choose another name for the bridge", name);
+
     add_stanzas_from_networkd_file(adds ? plan->after : plan->before, name, NULL, NULL);
     net_config_set_network_option(adds ? plan->after : plan->before, name, "bridge-ports",
                                   "none");
+
     net_plan_add_file(plan, path, adds ? text : NULL,
                       plan->manager == NET_MANAGER_NETPLAN ? 0600 : NET_FILE_MODE);
     if (plan->manager == NET_MANAGER_NETWORKD)
@@ -213,6 +231,7 @@ NetManager net_plan_pick_netplan_or_networkd(const NetChange *change, const json
 {
     NetManager manager =
         net_manager_detect_networkd(kernel, change->action == NET_ADD ? NULL : change->network);
+
     gboolean is_supported = change->action == NET_BRIDGE && !change->options[0];
     if (change->action == NET_ADD)
         is_supported = change->options[0] && !change->options[1] &&
@@ -223,6 +242,7 @@ NetManager net_plan_pick_netplan_or_networkd(const NetChange *change, const json
                         *present = net_file_read(path, NULL);
         is_supported = g_strcmp0(text, present) == 0;
     }
+
     return is_supported ? manager : NET_MANAGER_NONE;
 }
 
@@ -231,9 +251,16 @@ NetPlan *net_plan_new_for_networkd(const NetChange *change, json_t *kernel, NetM
 {
     g_autoptr(NetPlan) plan = net_plan_new_empty(
         change->network, kernel, manager, net_config_from_text(""), net_config_from_text(""));
-    gboolean ok = change->action == NET_BRIDGE
-                      ? net_plan_choose_bridge_name(plan, change, error) &&
-                            plan_bridge_on_nic(plan, change->network, error)
-                      : plan_portless_bridge(plan, change->action == NET_ADD, error);
-    return ok ? g_steal_pointer(&plan) : NULL;
+
+    if (change->action != NET_BRIDGE) {
+        if (!plan_portless_bridge(plan, change->action == NET_ADD, error))
+            return NULL;
+        return g_steal_pointer(&plan);
+    }
+
+    if (!net_plan_choose_bridge_name(plan, change, error))
+        return NULL;
+    if (!plan_bridge_on_nic(plan, change->network, error))
+        return NULL;
+    return g_steal_pointer(&plan);
 }

@@ -38,6 +38,7 @@ static char *replace_port_in_hook_command(NetPlan *plan, const InterfaceLine *li
     g_autoptr(GRegex) regex = g_regex_new(word, G_REGEX_RAW, 0, NULL);
     if (!regex || !net_option_is_hook(line->name))
         return g_strdup(line->value);
+
     net_plan_warn(plan, "The command '%s' moves from %s to %s: check it.", line->value, port,
                   plan->network);
     return g_regex_replace_literal(regex, line->value, -1, 0, plan->network, 0, NULL);
@@ -52,6 +53,7 @@ static void append_option(NetPlan *plan, const char *family, guint nth, const ch
     PTR_EACH (InterfaceLine, line, stanza->options)
         if (strcmp(line->name, option) == 0)
             g_ptr_array_add(values, line->value);
+
     g_ptr_array_add(values, (gpointer)(gintptr)value);
     net_config_set_values(plan->after, stanza, option, (const char *const *)values->pdata);
 }
@@ -65,6 +67,7 @@ static guint ensure_addressless_stanza(NetPlan *plan, const char *family)
     while ((stanza = net_config_nth_stanza(plan->after, plan->network, family, nth)) &&
            net_stanza_has_address(stanza))
         nth++;
+
     if (!stanza)
         net_config_add_stanza(plan->after, plan->network, family, FALSE);
     return nth;
@@ -95,11 +98,13 @@ static void copy_stanza_to_bridge_or_bond(NetPlan *plan, const InterfaceStanza *
     gboolean dynamic = !interface_stanza_value(from, "address");
     replaced |=
         dynamic && net_config_uses_address_method(plan->after, master, family, from->method);
+
     guint nth = replaced ? 0 : ensure_addressless_stanza(plan, family);
     if (!replaced)
         net_config_set_method(plan->after,
                               net_config_nth_stanza(plan->after, master, family, nth),
                               *from->method ? from->method : "static");
+
     g_autoptr(NetConfig) had = net_config_copy(plan->after); /* an option may occur twice */
     PTR_EACH (const InterfaceLine, line, from->options) {
         gboolean given = !net_option_is_hook(line->name) && !is_address_option(line->name) &&
@@ -108,12 +113,14 @@ static void copy_stanza_to_bridge_or_bond(NetPlan *plan, const InterfaceStanza *
         if (is_link_level_option(line) && strchr(from->name, ':'))
             net_plan_warn(plan, "'%s %s' of %s is dropped: add it to %s.", line->name,
                           line->value, from->name, port);
+
         gboolean obsolete = replaced && !given &&
                             (is_address_option(line->name) ||
                              (strcmp(line->name, "gateway") == 0 &&
                               !keep_gateway_or_warn(plan, family, port, line->value)));
         if (is_link_level_option(line) || given || obsolete || !*line->value)
             continue;
+
         g_autofree char *value = replace_port_in_hook_command(plan, line, port);
         append_option(plan, family, nth, line->name, value);
     }
@@ -147,10 +154,12 @@ static void strip_stanza_to_port_options(NetPlan *plan, const char *port, guint 
 static void give_port_mac_to_master(NetPlan *plan, const char *port)
 {
     const char *master = plan->network;
-    const char *mac = WIRE_OR(ip_link(net_kernel_find_link(plan->kernel, port)), address, NULL);
+    const IpLink link = ip_link(net_kernel_find_link(plan->kernel, port));
+    const char *mac = WIRE_OR(link, address, NULL);
     g_auto(GStrv) own = net_kernel_addresses(net_kernel_find_link(plan->kernel, master), NULL);
     if (!mac || *own || net_config_value(plan->after, master, NULL, "hwaddress"))
         return;
+
     net_config_set_network_option(plan->after, master, "hwaddress", mac);
     /* Also set bridge-hw: ifupdown applies hwaddress only after the bridge has begun to
      * send. */
@@ -167,6 +176,7 @@ static void warn_of_lost_addresses(NetPlan *plan, const char *port)
         if (!g_strv_contains((const char *const *)now, *address))
             net_plan_warn(plan, "%s loses the address %s, and %s does not get it.", port,
                           *address, plan->network);
+
     if (!net_config_uses_address_method(plan->before, port, NULL, "dhcp"))
         return;
     if (net_config_uses_address_method(plan->after, plan->network, NULL, "dhcp"))
@@ -220,9 +230,11 @@ static gboolean move_port_config_to_master(NetPlan *plan, const char *port, gboo
                          port, *live,
                          net_config_has_network(plan->before, port) ? "set" : "add", port,
                          *live);
+
     if (moved || *live)
         give_port_mac_to_master(plan, port);
     warn_of_lost_addresses(plan, port);
+
     /* Start the bond first: ifupdown follows the order of `auto`, and a bridge skips a port
      * that does not exist yet. */
     g_autofree char *parent = net_config_parent_link(plan->after, port);
@@ -231,6 +243,7 @@ static gboolean move_port_config_to_master(NetPlan *plan, const char *port, gboo
         net_config_has_network(plan->before, plan->network) &&
         g_strcmp0(net_config_link_kind(plan->after, lower), "bond") == 0)
         net_config_prepend_auto_line(plan->after, lower);
+
     const char *mtu = net_config_value(plan->before, port, NULL, "mtu");
     if (mtu && !net_config_has_network(plan->before, plan->network) &&
         !net_config_value(plan->after, plan->network, NULL, "mtu"))
@@ -242,25 +255,32 @@ static gboolean check_can_join_bridge_or_bond(const NetPlan *plan, const char *p
                                               GError **error)
 {
     const json_t *link = net_kernel_find_link(plan->kernel, port);
+    const IpLink present = ip_link(link);
+
     const char *master = net_config_master_of_port(plan->before, port);
-    master = master ? master : WIRE_OR(ip_link(link), master, NULL);
+    if (!master)
+        master = WIRE_OR(present, master, NULL);
     if (master && strcmp(master, plan->network) != 0)
         return wire_fail_field(error, WIRE_ERROR_STATE, "options",
                                "%s is a port of %s already: use %s, or take %s out of it first",
                                port, master, master, port);
+
     const char *what = NULL;
     if (strcmp(port, plan->network) == 0)
         what = "the same link";
     else if (strcmp(net_kernel_link_kind(link), "bridge") == 0)
         what = "a bridge";
-    else if (strcmp(WIRE_OR(ip_link(link), link_type, "ether"), "ether") != 0)
+    else if (strcmp(WIRE_OR(present, link_type, "ether"), "ether") != 0)
         what = "not Ethernet";
     else if (net_config_value(plan->before, port, NULL, "wpa-ssid") ||
              net_config_value(plan->before, port, NULL, "wpa-conf"))
         what = "wireless";
-    return !what ||
-           wire_fail_field(error, WIRE_ERROR_STATE, "options",
-                           "%s cannot be a port of %s: it is %s", port, plan->network, what);
+
+    if (what)
+        return wire_fail_field(error, WIRE_ERROR_STATE, "options",
+                               "%s cannot be a port of %s: it is %s", port, plan->network,
+                               what);
+    return TRUE;
 }
 
 gboolean net_plan_move_port_config_to_master(NetPlan *plan, gboolean inet, gboolean inet6,
@@ -284,6 +304,7 @@ static gboolean uses_router_adverts(const NetPlan *plan, const char *name)
     WIRE_EACH (ip_address, address, ip_link(net_kernel_find_link(plan->kernel, name)).addr_info)
         if (address.mngtmpaddr)
             return TRUE;
+
     WIRE_EACH (ip_route, route, net_kernel(plan->kernel).routes)
         if (g_str_equal(route.protocol, "ra") && g_str_equal(route.dev, name))
             return TRUE;
@@ -301,6 +322,7 @@ void net_plan_keep_slaac(NetPlan *plan)
         !net_config_value(plan->after, name, NULL, "address") ||
         net_config_value(plan->after, name, "inet6", "gateway") || strstr(text, "accept_ra"))
         return;
+
     g_auto(GStrv) ports = net_config_list_member_links(plan->after, name);
     gboolean needed = net_config_uses_address_method(plan->after, name, "inet6", "auto") &&
                       !net_config_uses_address_method(plan->before, name, "inet6", "auto");
@@ -309,6 +331,7 @@ void net_plan_keep_slaac(NetPlan *plan)
         for (char **port = ports; *port; port++)
             needed |= uses_router_adverts(plan, *port);
     }
+
     if (needed)
         append_option(plan, NULL, 0, "post-up",
                       "echo 2 >/proc/sys/net/ipv6/conf/$IFACE/accept_ra");
@@ -327,6 +350,7 @@ static void write_mtu(NetConfig *config, const char *name, const char *mtu)
     gboolean written = FALSE;
     if (parse_mtu(net_config_value(config, name, NULL, "mtu")) == parse_mtu(mtu))
         return;
+
     if (!net_config_has_network(config, name))
         net_config_add_stanza(config, name, "inet", TRUE);
     for (guint i = 0; (stanza = net_config_nth_stanza(config, name, NULL, i)); i++) {
@@ -335,6 +359,7 @@ static void write_mtu(NetConfig *config, const char *name, const char *mtu)
         net_config_set_option(config, stanza, "mtu", mtu);
         written = TRUE;
     }
+
     if (!written)
         net_config_set_network_option(config, name, "mtu", mtu);
 }
@@ -349,6 +374,7 @@ void net_plan_propagate_mtu(NetPlan *plan)
     if (g_strcmp0(mtu, net_config_value(plan->before, plan->network, NULL, "mtu")) == 0 &&
         (!mtu || g_strv_equal((const char *const *)had, (const char *const *)has)))
         return;
+
     g_ptr_array_add(level, g_strdup(plan->network));
     for (int depth = 0; depth < DEPTH_MAX; depth++) {
         GPtrArray *below = g_ptr_array_new_with_free_func(g_free);
@@ -361,6 +387,7 @@ void net_plan_propagate_mtu(NetPlan *plan)
                 parse_mtu(net_config_value(plan->after, parent, NULL, "mtu")) < parse_mtu(mtu))
                 g_ptr_array_add(below, g_steal_pointer(&parent));
         }
+
         PTR_EACH (const char, link, below)
             write_mtu(plan->after, link, mtu);
         g_ptr_array_unref(level);

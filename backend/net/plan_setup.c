@@ -354,8 +354,10 @@ static void write_bond(NetPlan *plan, const char *mode, const NetManagement *old
 static void write_mac_address(NetPlan *plan, const NetManagement *old, const NetManagement *new)
 {
     const char *mac = NULL;
-    if (old->network)
-        mac = WIRE_OR(ip_link(net_kernel_find_link(plan->kernel, old->network)), address, NULL);
+    if (old->network) {
+        const IpLink link = ip_link(net_kernel_find_link(plan->kernel, old->network));
+        mac = WIRE_OR(link, address, NULL);
+    }
 
     for (char **port = old->ports; *port; port++)
         if (!has_port(new, *port) &&

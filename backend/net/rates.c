@@ -42,6 +42,7 @@ NetRates *net_rates_new(GError **error)
         .links = g_array_new(FALSE, FALSE, sizeof(NetRate)),
         .spare = g_array_new(FALSE, FALSE, sizeof(NetRate)),
     };
+
     if (rates->socket < 0 ||
         bind(rates->socket, (const struct sockaddr *)(const void *)&address, sizeof address) <
             0)
@@ -54,6 +55,7 @@ void net_rates_free(NetRates *rates)
 {
     if (!rates)
         return;
+
     io_close(&rates->socket);
     io_close(&rates->sysfs);
     g_array_unref(rates->links);
@@ -72,12 +74,14 @@ gboolean net_stats_parse(const void *body, size_t length, int *index, NetCounter
     struct rtnl_link_stats64 stats = {0};
     if (length < sizeof head)
         return FALSE;
+
     memcpy(&head, body, sizeof head);
     size_t start = MIN(NLMSG_ALIGN(sizeof head), length);
     const struct nlattr *found = nla_find((const void *)((const char *)body + start),
                                           (int)(length - start), IFLA_STATS_LINK_64);
     if (!found || head.ifindex > G_MAXINT)
         return FALSE;
+
     (void)nla_memcpy(&stats, found, sizeof stats); /* struct size varies between kernels */
     *index = (int)head.ifindex;
     *counters = (NetCounters){
@@ -96,6 +100,7 @@ static gboolean lookup_link_name(const NetRates *rates, NetRate *link)
     char path[NET_NAME_MAX + sizeof "/device"];
     if (ioctl(rates->socket, SIOCGIFNAME, &request) < 0)
         return FALSE;
+
     (void)g_strlcpy(link->name, request.ifr_name, sizeof link->name);
     (void)g_snprintf(path, sizeof path, "%s/device", link->name);
     link->physical = rates->sysfs >= 0 && faccessat(rates->sysfs, path, F_OK, 0) == 0;
@@ -109,6 +114,7 @@ static const NetRate *find_previous_sample(const NetRates *rates, size_t positio
     const GArray *links = rates->links;
     if (position < links->len && g_array_index(links, NetRate, position).index == index)
         return &g_array_index(links, NetRate, position);
+
     ARRAY_EACH (const NetRate, link, links)
         if (link->index == index)
             return link;
@@ -120,6 +126,7 @@ static void update_link_rate(NetRate *link, const NetCounters *counters, gint64 
     double seconds = link->read ? (double)(now - link->read) / G_USEC_PER_SEC : 0;
     if (link->read && now - link->read < FRESH)
         return;
+
     link->in = net_counter_rate(link->counters.received, counters->received, seconds);
     link->out = net_counter_rate(link->counters.sent, counters->sent, seconds);
     link->counters = *counters;
@@ -132,6 +139,7 @@ static void handle_stats_message(NetRates *rates, gint64 now, const struct nlmsg
     NetCounters counters;
     if (!net_stats_parse(NLMSG_DATA(message), NLMSG_PAYLOAD(message, 0), &index, &counters))
         return;
+
     const NetRate *old = find_previous_sample(rates, rates->spare->len, index);
     NetRate link = old ? *old : (NetRate){.index = index};
     update_link_rate(&link, &counters, now);
@@ -151,6 +159,7 @@ static ReplyStatus process_netlink_reply(NetRates *rates, gint64 now, size_t len
             handle_stats_message(rates, now, message);
         else
             return message->nlmsg_type == NLMSG_DONE ? DONE : REFUSED;
+
         if (message->nlmsg_seq == rates->sequence && !(message->nlmsg_flags & NLM_F_MULTI))
             return DONE;
     }
@@ -182,6 +191,7 @@ static gboolean request_link_counters(NetRates *rates, int index, gint64 now)
         .body = {.ifindex = (guint32)index,
                  .filter_mask = IFLA_STATS_FILTER_BIT(IFLA_STATS_LINK_64)},
     };
+
     ReplyStatus piece = send(rates->socket, &request, sizeof request, 0) < 0 ? REFUSED : MORE;
     while (piece == MORE) {
         ssize_t got = receive_netlink_datagram(rates);
@@ -196,12 +206,14 @@ static gboolean refresh_all_link_rates(NetRates *rates, gint64 now, GError **err
     if (!request_link_counters(rates, 0, now))
         return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
                          "the kernel does not report the links' counters over netlink");
+
     for (guint i = rates->spare->len; i-- > 0;) {
         NetRate *link = &g_array_index(rates->spare, NetRate, i);
         if ((rates->renamed || !link->name[0]) && !lookup_link_name(rates, link))
             g_array_remove_index(rates->spare, i);
     }
     rates->renamed = FALSE;
+
     GArray *last = rates->links;
     rates->links = rates->spare;
     rates->spare = last;
@@ -214,6 +226,7 @@ static void refresh_uplink_rates(NetRates *rates, gint64 now)
     ARRAY_EACH (NetRate, link, rates->links) {
         if (!link->physical && !link->outer)
             continue;
+
         g_array_set_size(rates->spare, 0);
         if (request_link_counters(rates, link->index, now) && rates->spare->len == 1)
             *link = g_array_index(rates->spare, NetRate, 0);
@@ -227,6 +240,7 @@ gboolean net_rates_read(NetRates *rates, gint64 now, gboolean all, GError **erro
     /* Drain change notifications: a full socket would have no room for the reply. */
     while (receive_netlink_datagram(rates) > 0)
         rates->renamed = TRUE;
+
     if (!rates->read || rates->renamed || (all && now - rates->read >= FRESH))
         return refresh_all_link_rates(rates, now, error);
     if (!all)
@@ -255,6 +269,7 @@ void net_rates_total(const NetRates *rates, double *in, double *out)
         has_physical |= link->physical;
         has_outer |= link->outer;
     }
+
     *in = *out = has_physical || has_outer ? 0 : NAN;
     ARRAY_EACH (const NetRate, link, rates->links)
         if (has_physical ? link->physical : link->outer) {

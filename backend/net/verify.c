@@ -66,6 +66,7 @@ static void compare_mtu(const NetworkComparison *subject)
     const json_t *before = net_kernel_find_link(subject->step->kernel, subject->name);
     if (!mtu && !old_option_value(subject, "mtu"))
         return;
+
     JSON_MEMBERS (port, link, net_kernel(subject->step->kernel).links)
         if (strcmp(ip_link(link).master, subject->name) == 0 &&
             net_kernel_is_tap_or_veth(link) && net_kernel_find_link(subject->state, port) &&
@@ -78,6 +79,7 @@ static void compare_ports(const NetworkComparison *subject)
 {
     g_auto(GStrv) ports = net_config_list_member_links(subject->step->to, subject->name);
     g_auto(GStrv) old = net_config_list_member_links(subject->step->from, subject->name);
+
     for (char **port = ports; *port; port++) {
         const json_t *link = net_kernel_find_link(subject->state, *port);
         if (strcmp(ip_link(link).master, subject->name) == 0)
@@ -87,6 +89,7 @@ static void compare_ports(const NetworkComparison *subject)
             net_mismatch_add(subject->list, NULL, "%s is not a port of %s", *port,
                              subject->name);
     }
+
     for (char **port = old; *port; port++)
         if (!g_strv_contains((const char *const *)ports, *port) &&
             strcmp(ip_link(net_kernel_find_link(subject->state, *port)).master,
@@ -120,6 +123,7 @@ static void verify_bond_mode(const NetworkComparison *subject)
     guint64 number;
     if (mode && g_ascii_string_to_unsigned(mode, 10, 0, G_N_ELEMENTS(modes) - 1, &number, NULL))
         mode = modes[number];
+
     if (mode &&
         strcmp(wire_get_string(net_kernel_link_settings(subject->link), "mode", ""), mode) != 0)
         net_mismatch_add(subject->list, NULL, "%s is not in the mode %s", subject->name, mode);
@@ -130,6 +134,7 @@ static void verify_link_kind_and_member_ports(const NetworkComparison *subject)
     const char *name = subject->name, *kind = net_config_link_kind(subject->step->to, name);
     if (!kind)
         return;
+
     if (strcmp(kind, net_kernel_link_kind(subject->link)) != 0) {
         net_mismatch_add(subject->list, NULL, "%s is not a %s", name, kind);
     } else if (strcmp(kind, "bridge") == 0) {
@@ -143,14 +148,15 @@ static void verify_link_kind_and_member_ports(const NetworkComparison *subject)
         if (id && !json_member_equals_number(net_kernel_link_settings(subject->link), "id", id))
             net_mismatch_add(subject->list, NULL, "%s does not have the ID %s", name, id);
     }
+
     compare_ports(subject);
 }
 
 static void compare_mac(const NetworkComparison *subject)
 {
     const char *mac = net_config_mac_address(subject->step->to, subject->name);
-    if (mac && !ip_link(subject->link).given.master &&
-        g_ascii_strcasecmp(mac, ip_link(subject->link).address) != 0)
+    const IpLink link = ip_link(subject->link);
+    if (mac && !link.given.master && g_ascii_strcasecmp(mac, link.address) != 0)
         net_mismatch_add(subject->list, NULL, "%s does not have the MAC address %s",
                          subject->name, mac);
 }
@@ -158,24 +164,27 @@ static void compare_mac(const NetworkComparison *subject)
 static void compare_addresses_and_gateway(const NetworkComparison *subject, const char *family)
 {
     const NetTransition *step = subject->step;
-    const char *name = subject->name, *device = WIRE_OR(ip_link(subject->link), ifname, name);
+    const IpLink link = ip_link(subject->link);
+    const char *name = subject->name, *device = WIRE_OR(link, ifname, name);
     g_auto(GStrv) configured = net_config_addresses(step->to, name, family);
     g_auto(GStrv) old = net_config_addresses(step->from, name, family);
     g_auto(GStrv) present = net_kernel_addresses(subject->link, family);
     gboolean dhcp = net_config_uses_address_method(step->to, name, family, "dhcp"),
              leased = FALSE;
+
     for (char **text = configured; *text; text++) {
-        const json_t *address = net_kernel_find_address(subject->link, *text);
-        if (!address)
+        const json_t *found = net_kernel_find_address(subject->link, *text);
+        const IpAddress address = ip_address(found);
+        if (!found)
             net_mismatch_add(subject->list, NULL, "%s does not have the address %s", name,
                              *text);
-        else if (ip_address(address).dadfailed)
+        else if (address.dadfailed)
             net_mismatch_add(subject->list, NULL, "another machine has the address %s", *text);
-        else if (ip_address(address).tentative &&
-                 strcmp(ip_link(subject->link).operstate, "UP") == 0)
+        else if (address.tentative && strcmp(link.operstate, "UP") == 0)
             net_mismatch_add_as_pending(subject->list, "the address %s is still tentative",
                                         *text);
     }
+
     for (char **text = present; *text; text++) {
         /* Ignore link-local addresses, which dhcpcd takes when no server answers. */
         leased |= !net_address_in_list(*text, configured) &&
@@ -186,6 +195,7 @@ static void compare_addresses_and_gateway(const NetworkComparison *subject, cons
     if (dhcp && !leased)
         net_mismatch_add_as_pending(subject->list, "no DHCP server has given %s an address",
                                     name);
+
     const char *gateway = net_config_value(step->to, name, family, "gateway");
     if (gateway && *configured &&
         !net_kernel_has_default_route(subject->state, device, gateway))
@@ -201,6 +211,7 @@ static void compare_networks(const json_t *state, gconstpointer data, NetMismatc
         const NetworkComparison subject = {goal->step, state,
                                            net_kernel_find_link(state, *name), *name, list};
         gboolean defined = net_config_has_network(goal->step->to, *name);
+
         if (!defined && !net_config_master_of_port(goal->step->to, *name) &&
             !strchr(*name, ':') && net_config_link_kind(goal->step->from, *name) &&
             subject.link)
@@ -209,11 +220,13 @@ static void compare_networks(const json_t *state, gconstpointer data, NetMismatc
             net_mismatch_add(list, NULL, "there is no link %s", *name);
         if (!subject.link)
             continue;
+
         compare_mtu(&subject);
         compare_addresses_and_gateway(&subject, "inet");
         compare_addresses_and_gateway(&subject, "inet6");
         if (!defined)
             continue;
+
         add_mismatch_if_link_down(&subject, *name);
         verify_link_kind_and_member_ports(&subject);
         compare_mac(&subject);
@@ -239,12 +252,14 @@ static void warn_of_missing_vlans(const NetTransition *step, const char *bridge)
     if (step->manager != NET_MANAGER_IFUPDOWN ||
         !net_value_is_true(net_config_value(step->to, bridge, NULL, "bridge-vlan-aware")))
         return;
+
     const char *list = net_config_value(step->to, bridge, NULL, "bridge-vids");
     g_auto(GStrv) numbers = g_strsplit_set(list ? list : "", "-,; \t", -1);
     g_auto(GStrv) ports = net_config_list_member_links(step->to, bridge);
     const char *last = NULL;
     for (char **number = numbers; *number; number++)
         last = **number ? *number : last;
+
     for (char **port = ports; *port; port++)
         if (!port_carries_vlan(*port, last))
             job_warn(
