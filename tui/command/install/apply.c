@@ -32,11 +32,14 @@ static gboolean run_with_retry(Step *attempt, const Install *install, Machine *m
         g_autoptr(GError) failure = NULL;
         if (attempt(install, machine, &failure))
             return TRUE;
+
         WireErrorCode code = wire_error_code(failure);
-        if (g_get_monotonic_time() > end ||
-            (code != WIRE_ERROR_UNREACHABLE && code != WIRE_ERROR_UNAVAILABLE &&
-             code != WIRE_ERROR_TIMEOUT && code != WIRE_ERROR_STATE && code != WIRE_ERROR_BUSY))
+        const gboolean transient =
+            code == WIRE_ERROR_UNREACHABLE || code == WIRE_ERROR_UNAVAILABLE ||
+            code == WIRE_ERROR_TIMEOUT || code == WIRE_ERROR_STATE || code == WIRE_ERROR_BUSY;
+        if (!transient || g_get_monotonic_time() > end)
             return wire_pass(error, &failure);
+
         if (!client_sleep(install->cmd->client, pause, error))
             return FALSE;
     }
@@ -66,8 +69,11 @@ static json_t *call_agent(const Install *install, Machine *machine, const char *
 static gboolean is_quorate(const Install *install, Machine *machine, GError **error)
 {
     g_autoptr(json_t) status = call_agent(install, machine, "cluster.status", NULL, error);
-    if (!status || !cli_check_node_is_quorate(machine->agent, status, error))
+    if (!status)
         return FALSE;
+    if (!cli_check_node_is_quorate(machine->agent, status, error))
+        return FALSE;
+
     JSON_EACH (node, json_object_get(status, "nodes")) {
         const char *store = wire_get_string(json_object_get(node, "store"), "state", "unknown");
         if (wire_get_boolean(node, "local", FALSE) && !g_str_equal(store, "working"))
@@ -85,6 +91,7 @@ static gboolean run_subcommand(const Install *install, const Command *command, j
     g_autoptr(json_t) stolen = params;
     CommandContext cmd = *install->cmd;
     json_object_update_new(params, confirm_arguments_json(&(ConfirmArguments){.yes = true}));
+
     cmd.command = command;
     cmd.method = command_find_rpc_method(command);
     cmd.params = stolen;
@@ -111,6 +118,7 @@ static void start_package_install(Machine *machine)
     g_string_printf(input, "%s\n%s\n",
                     packages ? packages->version : get_probed_host_fact(machine, "version"),
                     packages ? "carried" : "repository");
+
     for (int i = 0; packages && i < PACKAGES_COUNT; i++) {
         gsize size = 0;
         const char *bytes = g_bytes_get_data(packages->files[i], &size);
@@ -119,6 +127,7 @@ static void start_package_install(Machine *machine)
         g_string_append_printf(input, "%zu\n%s\n", size, sum);
         g_string_append_len(input, bytes, (gssize)size);
     }
+
     text_replace_with_copy(&machine->progress, "installing");
     ssh_shell_start(machine->shell, "install", input, on_output, machine);
 }
@@ -148,11 +157,14 @@ static gboolean create_admin_account(const Install *install, Machine *machine, G
 {
     GString *input = g_string_new(get_probed_host_fact(machine, "admin"));
     g_string_append_c(input, '\n');
+
     text_replace_with_copy(&machine->progress, "account");
     ssh_shell_start(machine->shell, "account", input, on_output, machine);
-    if (!install_wait_for_machines(install, error) ||
-        !ssh_shell_check_last_operation(machine->shell, error))
+    if (!install_wait_for_machines(install, error))
         return FALSE;
+    if (!ssh_shell_check_last_operation(machine->shell, error))
+        return FALSE;
+
     if (host_facts_has_key(machine->plan->facts, "keyless"))
         add_host_install_warning(
             machine, "your login has no authorized_keys to copy: give the new account a "
@@ -170,9 +182,11 @@ static gboolean create_bridge(const Install *install, Machine *machine, GError *
         call_agent(install, machine, "network.plan", network_plan_params_json(&options), error);
     if (!plan)
         return FALSE;
+
     JSON_EACH (warning, json_object_get(plan, "warnings"))
         if (json_is_string(warning))
             add_host_install_warning(machine, json_string_value(warning));
+
     NetworkBridgeParams params = {.network = options.network};
     /* Drop the stored agent connection, since creating the bridge may break it. */
     return run_subcommand(install, command_find("network", "bridge"),
@@ -185,10 +199,13 @@ static gboolean create_cluster(const Install *install, Machine *machine, GError 
     const Plan *plan = install->plan;
     ClusterCreateParams params = {
         .name = plan->cluster, .link0 = plan->links[0], .link1 = plan->links[1]};
-    return run_with_retry(connect_to_gantryd_on_machine, install, machine, error) &&
-           cli_run_task(install->cmd, machine->agent, "cluster.create",
-                        cluster_create_params_json(&params), error) &&
-           run_with_retry(is_quorate, install, machine, error);
+
+    if (!run_with_retry(connect_to_gantryd_on_machine, install, machine, error))
+        return FALSE;
+    if (!cli_run_task(install->cmd, machine->agent, "cluster.create",
+                      cluster_create_params_json(&params), error))
+        return FALSE;
+    return run_with_retry(is_quorate, install, machine, error);
 }
 
 static gboolean join_cluster(const Install *install, Machine *machine, GError **error)
@@ -208,14 +225,17 @@ static gboolean check_storage_available(const Install *install, Machine *machine
                                         GError **error)
 {
     g_autoptr(json_t) list = call_agent(install, machine, "storage.list", NULL, error);
+    if (!list)
+        return FALSE;
+
     const char *reason = "it is not listed";
     JSON_EACH (storage, json_object_get(list, "storages")) {
         if (g_str_equal(wire_get_string(storage, "state", ""), "available"))
             return TRUE;
         reason = wire_get_string(storage, "reason", "it is not available");
     }
-    return list && wire_fail(error, WIRE_ERROR_STATE, "the storage does not work on %s: %s",
-                             machine->plan->host, reason);
+    return wire_fail(error, WIRE_ERROR_STATE, "the storage does not work on %s: %s",
+                     machine->plan->host, reason);
 }
 
 /* Adds a storage if none exists. Checks again, as the agent may have been down at planning. */
@@ -224,8 +244,11 @@ static gboolean ensure_default_storage(const Install *install, Machine *machine,
     StorageAddParams params = {
         .storage = PLAN_STORAGE, .kind = "dir", .path = PLAN_STORAGE_PATH};
     g_autoptr(json_t) list = call_agent(install, machine, "storage.list", NULL, error);
-    if (!list || json_array_size(json_object_get(list, "storages")))
-        return list != NULL;
+    if (!list)
+        return FALSE;
+    if (json_array_size(json_object_get(list, "storages")))
+        return TRUE;
+
     g_autoptr(json_t) added =
         call_agent(install, machine, "storage.add", storage_add_params_json(&params), error);
     return added != NULL;
@@ -282,12 +305,14 @@ static void run_install_step_on_machines(const Install *install, PlanStep step,
         cli_print_text(install->cmd, "%s: %s\n", machine->plan->host, steps[step].doing);
         steps[step].start(machine);
     }
+
     PTR_EACH (Machine, machine, install->machines) {
         if (!steps[step].start && failures->len)
             break;
         g_autoptr(GError) error = NULL;
         if (!machine->plan->steps[step])
             continue;
+
         if (!steps[step].start)
             cli_print_text(install->cmd, "%s: %s\n", machine->plan->host, steps[step].doing);
         gboolean ok = steps[step].run(install, machine, &error);

@@ -29,17 +29,20 @@ void host_facts_parse_key_value_line(Facts *facts, const char *line)
 {
     if (*line != '@' || facts->count >= FACTS_MAX)
         return;
+
     g_autofree char *clean =
         wire_text_sanitize(line + 1, (gssize)strnlen(line + 1, FACTS_LENGTH_MAX), FALSE);
     char *space = strchr(clean, ' ');
     if (!space)
         return;
     *space = '\0';
+
     GPtrArray *values = g_hash_table_lookup(facts->values, clean);
     if (!values) {
         values = g_ptr_array_new_null_terminated(1, g_free, TRUE);
         g_hash_table_insert(facts->values, g_strdup(clean), values);
     }
+
     g_ptr_array_add(values, g_strdup(space + 1));
     facts->count++;
 }

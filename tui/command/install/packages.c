@@ -1,5 +1,6 @@
 #include "tui/command/install/packages.h"
 
+#include "backend/base/directory.h"
 #include "backend/base/each.h"
 #include "backend/base/error.h"
 #include "backend/base/text.h"
@@ -12,6 +13,7 @@ void packages_free(Packages *packages)
 {
     if (!packages)
         return;
+
     for (int i = 0; i < PACKAGES_COUNT; i++)
         g_clear_pointer(&packages->files[i], g_bytes_unref);
     g_free(packages->directory);
@@ -30,6 +32,7 @@ static char *run_program(const char *const *argv, GError **error)
         return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE,
                               "reading packages needs %s on this workstation: install dpkg",
                               argv[0]);
+
     if (!g_spawn_check_wait_status(status, NULL))
         return wire_fail_null(error, WIRE_ERROR_PARAMS, "%s", g_strchomp(error_output));
     return g_steal_pointer(&output);
@@ -43,15 +46,19 @@ static gboolean is_newer_version(const char *version, const char *other)
 }
 
 /* Returns the highest version among the agent's package file names in directory, or NULL. */
-static char *highest_version(const char *directory, const char *architecture)
+static char *highest_version(const GPtrArray *files, const char *architecture)
 {
     g_autofree char *last = g_strconcat(architecture, ".deb", NULL);
     char *highest = NULL;
-    DIR_EACH (name, directory) {
+
+    PTR_EACH (const char, name, files) {
         g_auto(GStrv) parts = g_strsplit(name, "_", -1);
-        if (g_strv_length(parts) == 3 && g_str_equal(parts[0], names[1]) &&
-            g_ascii_isdigit(*parts[1]) && g_str_equal(parts[2], last) &&
-            (!highest || is_newer_version(parts[1], highest)))
+        if (g_strv_length(parts) != 3 || !g_str_equal(parts[0], names[1]))
+            continue;
+        if (!g_ascii_isdigit(*parts[1]) || !g_str_equal(parts[2], last))
+            continue;
+
+        if (!highest || is_newer_version(parts[1], highest))
             text_replace_with_copy(&highest, parts[1]);
     }
     return highest;
@@ -77,24 +84,27 @@ static gboolean add_deb_file(Packages *packages, int which, const char *path, GS
     if (g_mapped_file_get_length(file) > PACKAGES_SIZE_MAX)
         return wire_fail(error, WIRE_ERROR_LIMIT, "%s is larger than %d MiB", path,
                          PACKAGES_SIZE_MAX >> 20);
+
     /* Listing the contents reads the whole file, which detects a truncated download. */
     g_autofree char *listing =
         run_program((const char *const[]){"dpkg-deb", "--contents", path, NULL}, &failure);
-    g_autofree char *control =
-        listing
-            ? run_program((const char *const[]){"dpkg-deb", "--field", path, NULL}, &failure)
-            : NULL;
+    g_autofree char *control = NULL;
+    if (listing)
+        control =
+            run_program((const char *const[]){"dpkg-deb", "--field", path, NULL}, &failure);
     if (!control && wire_error_code(failure) == WIRE_ERROR_UNAVAILABLE)
         return wire_pass(error, &failure);
     if (!control)
         return wire_fail(error, WIRE_ERROR_PARAMS,
                          "%s is not a complete Debian package: build or fetch it again", path);
+
     g_autofree char *name = get_deb_control_field(control, "Package");
     g_autofree char *version = get_deb_control_field(control, "Version");
     if (!g_str_equal(name, names[which]) || (which && !g_str_equal(version, packages->version)))
         return wire_fail(error, WIRE_ERROR_PARAMS,
                          "%s contains package %s %s, which does not match its file name", path,
                          name, version);
+
     if (!which)
         packages->version = g_steal_pointer(&version);
     packages->files[which] = g_mapped_file_get_bytes(file);
@@ -109,12 +119,14 @@ static Packages *load_packages(const char *directory, const char *version,
     g_autoptr(Packages) packages = g_new0(Packages, 1);
     g_autoptr(GString) index = g_string_new(NULL);
     packages->directory = g_canonicalize_filename(directory, NULL);
+
     for (int i = 0; i < PACKAGES_COUNT; i++) {
         g_autofree char *path = g_strdup_printf("%s/%s_%s_%s.deb", packages->directory,
                                                 names[i], version, architecture);
         if (!add_deb_file(packages, i, path, index, error))
             return NULL;
     }
+
     packages->index = g_strdup(index->str);
     return g_steal_pointer(&packages);
 }
@@ -126,15 +138,20 @@ Packages *packages_find(const char *directory, const char *codename, const char 
     const char *const roots[] = {directory ? directory : ".", directory ? NULL : own, NULL};
     /* The codename comes from the remote machine: prevent path traversal. */
     gboolean plain = g_regex_match_simple("^[a-z]+$", codename, 0, 0);
+
     for (const char *const *root = roots; *root; root++) {
         g_autofree char *of_release = g_build_filename(*root, plain ? codename : NULL, NULL);
         const char *const candidates[] = {of_release, *root};
         for (size_t i = 0; i < G_N_ELEMENTS(candidates); i++) {
-            g_autofree char *version = highest_version(candidates[i], architecture);
+            /* A search path: an unreadable place is skipped, and the plan names the one used.
+             */
+            g_autoptr(GPtrArray) files = directory_list(candidates[i], NULL);
+            g_autofree char *version = highest_version(files, architecture);
             if (version)
                 return load_packages(candidates[i], version, architecture, error);
         }
     }
+
     return wire_fail_null(
         error, WIRE_ERROR_NOT_FOUND,
         "neither %s/%s nor %s has a gantry-agent_VERSION_%s.deb: build the packages for that "

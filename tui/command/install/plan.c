@@ -44,6 +44,7 @@ void plan_free_installation(Plan *plan)
 {
     if (!plan)
         return;
+
     for (int i = 0; i < PLAN_LINKS; i++)
         g_free(plan->links[i]);
     g_ptr_array_unref(plan->machines);
@@ -58,6 +59,7 @@ HostInstallPlan *plan_add_install_target_host(Plan *plan, const char *host)
     machine->facts = host_facts_new();
     machine->obstacles = g_ptr_array_new_with_free_func(g_free);
     machine->warnings = g_ptr_array_new_with_free_func(g_free);
+
     g_ptr_array_add(plan->machines, machine);
     return machine;
 }
@@ -111,6 +113,7 @@ gboolean plan_host_can_install_packages(const HostInstallPlan *machine)
 static void check_os_and_hardware(HostInstallPlan *machine)
 {
     gint64 memory = host_facts_get_number(machine->facts, "memory");
+
     if (!runs_supported_debian(machine))
         plan_add_obstacle(machine, "it runs %s: Gantry needs Debian 12 or 13",
                           *GET(machine, "system") ? GET(machine, "system")
@@ -124,6 +127,7 @@ static void check_os_and_hardware(HostInstallPlan *machine)
             "it has Proxmox VE (the package %s), which Gantry can't run beside: "
             "install Gantry on another machine, and move the guests with gantry import",
             GET(machine, "proxmox"));
+
     if (memory >= 0 && memory < MEMORY_LEAST)
         plan_add_obstacle(machine,
                           "it has %d MiB of memory: a node needs 768 MiB before any guest",
@@ -131,6 +135,7 @@ static void check_os_and_hardware(HostInstallPlan *machine)
     else if (memory >= 0 && memory < MEMORY_SMALL)
         plan_warn(machine, "it has %d MiB of memory, which leaves little for guests",
                   (int)memory);
+
     if (probed_host_fact_has_value(machine, "architecture", "arm64"))
         plan_warn(machine,
                   "on arm64, Gantry runs only containers, from your own templates or OCI "
@@ -139,9 +144,11 @@ static void check_os_and_hardware(HostInstallPlan *machine)
         plan_warn(machine,
                   "it has no /dev/kvm, so VMs will be emulated and very slow: switch on "
                   "VT-x or AMD-V in its firmware, or nested virtualization on its host");
+
     if (!HAS(machine, "systemd"))
         plan_warn(machine, "systemd does not run there: something else must start and restart "
                            "gantryd");
+
     if (probed_host_fact_has_value(machine, "name", "localhost") || !*GET(machine, "name"))
         plan_add_obstacle(machine,
                           "it has no host name: set one with hostnamectl set-hostname NAME");
@@ -158,9 +165,11 @@ static void check_clock(HostInstallPlan *machine)
         double seconds;
         const char *name;
     } units[] = {{86400, "days"}, {3600, "hours"}, {60, "minutes"}, {1, "seconds"}};
+
     double apart = ABS(machine->clock);
     if (apart < CLOCK_WARNING)
         return;
+
     size_t unit = 0;
     while (apart < 2 * units[unit].seconds)
         unit++;
@@ -176,6 +185,7 @@ static void check_disk_space(HostInstallPlan *machine)
     static const char *const directories[][2] = {{"free_usr", "/usr"}, {"free_var", "/var"}};
     gint64 others = host_facts_get_number(machine->facts, "others");
     int needed = SPACE_OWN + SPACE_EACH * (int)CLAMP(others, 0, G_MAXINT16);
+
     for (size_t i = 0; i < G_N_ELEMENTS(directories); i++) {
         gint64 space = host_facts_get_number(machine->facts, directories[i][0]);
         if (space >= 0 && space < needed)
@@ -189,6 +199,7 @@ static void add_apt_obstacles(HostInstallPlan *machine)
 {
     g_autofree char *removed = format_host_fact_values(machine, "removes"),
                     *lacking = format_host_fact_values(machine, "lacks");
+
     if (HAS(machine, "locked"))
         plan_add_obstacle(
             machine,
@@ -204,6 +215,7 @@ static void add_apt_obstacles(HostInstallPlan *machine)
         plan_add_obstacle(
             machine, "apt would remove %s for Gantry: if that is intended, remove them first",
             removed);
+
     if (HAS(machine, "mirror")) /* packages may only seem missing, as the mirror is down */
         return;
     if (HAS(machine, "unresolvable"))
@@ -248,17 +260,21 @@ static void plan_packages(HostInstallPlan *machine)
     if (HAS(machine, "keeps"))
         plan_warn(machine, "it keeps Gantry %s, which is newer than the packages",
                   GET(machine, "keeps"));
+
     /* Stop at a node whose agent does not answer. Otherwise an upgrade that broke one node
      * would continue with the next. */
     if (HAS(machine, "current") && HAS(machine, "silent"))
         plan_add_obstacle(
             machine,
             "it has Gantry, but its agent does not answer: see systemctl status gantryd there");
+
     check_apt_mirror(machine);
     if (!machine->resolved || HAS(machine, "current"))
         return;
+
     check_disk_space(machine);
     add_apt_obstacles(machine);
+
     GString *text = g_string_new(NULL);
     gint64 others = host_facts_get_number(machine->facts, "others");
     if (HAS(machine, "under_way") || HAS(machine, "interrupted"))
@@ -275,6 +291,7 @@ static void plan_packages(HostInstallPlan *machine)
     if (others > 0)
         g_string_append_printf(text, ", with %d other package%s", (int)others,
                                others == 1 ? "" : "s");
+
     /* Upgrading restarts the agent, so cluster members get STEP_UPGRADE, which runs on one
      * machine at a time. */
     machine->steps[HAS(machine, "installed") || HAS(machine, "cluster") ? STEP_UPGRADE
@@ -295,13 +312,16 @@ static void plan_bridge(const Plan *plan, HostInstallPlan *machine)
 {
     static const char way_out[] = "name another NIC with --bridge, or use --bridge none";
     const char *wanted = plan->wanted_bridge, *nic = GET(machine, "nic");
+
     if (HAS(machine, "trial"))
         plan_add_obstacle(machine,
                           "a network change awaits confirmation: confirm it with gantry "
                           "network confirm, or wait a minute until it is undone");
+
     if (g_strcmp0(wanted, "none") == 0 || HAS(machine, "bridged") ||
         (!wanted && has_bridge(machine)))
         return;
+
     if (!*nic)
         plan_add_obstacle(machine, "it has no %s%s to make the bridge of: %s",
                           wanted ? "NIC " : "default route, and so no NIC",
@@ -333,11 +353,13 @@ static void plan_admin_account(HostInstallPlan *machine)
     const char *admin = GET(machine, "admin");
     if (!*admin)
         return;
+
     if (!HAS(machine, "account"))
         machine->steps[STEP_ACCOUNT] = g_strdup_printf(
             "make the account %s, in the group gantry, with the SSH keys of your login", admin);
     else if (!HAS(machine, "in_group"))
         machine->steps[STEP_ACCOUNT] = g_strdup_printf("add %s to the group gantry", admin);
+
     if (!HAS(machine, "role") || machine->steps[STEP_JOIN])
         machine->steps[STEP_ROLE] = g_strdup_printf("give %s the role admin", admin);
 }
@@ -371,10 +393,12 @@ static void check_machine_identities_differ(HostInstallPlan *machine,
         {"host_key", "SSH host key",
          "remove /etc/ssh/ssh_host_*, and run dpkg-reconfigure openssh-server"},
     };
+
     if (is_same_machine(machine, other)) {
         plan_add_obstacle(machine, "it is the same machine as %s: name each once", other->host);
         return;
     }
+
     for (size_t i = 0; i < G_N_ELEMENTS(rows); i++)
         if (hosts_share_probed_value(machine, other, rows[i][0]))
             plan_add_obstacle(machine, "it has the same %s as %s: %s", rows[i][1], other->host,
@@ -398,6 +422,7 @@ static json_t *host_addresses_to_link_list_json(const HostInstallPlan *machine)
                                       : json_array_size(addresses),
                                   wire_json_string_new(words[1]));
     }
+
     return json_pack("{s:[{s:o}]}", "links", "addresses", addresses);
 }
 
@@ -421,6 +446,7 @@ static char *choose_link_address(const Plan *plan)
         json_object_get(json_array_get(json_object_get(own, "links"), 0), "addresses");
     char *best = NULL;
     guint most = 0;
+
     JSON_EACH (cidr, addresses) {
         const char *text = json_string_value(cidr);
         g_autofree char *address = g_strndup(text, strcspn(text, "/"));
@@ -430,6 +456,7 @@ static char *choose_link_address(const Plan *plan)
                 address_in_network(plan->machines->pdata[i], first, address);
             count += theirs != NULL;
         }
+
         if (count > most) {
             most = count;
             text_replace_owned(&best, g_steal_pointer(&address));
@@ -461,15 +488,18 @@ static void plan_new_cluster(Plan *plan, HostInstallPlan *first)
         plan_add_obstacle(first, "it has no address at which other nodes could reach it");
         return;
     }
+
     first->steps[STEP_CREATE] =
         g_strdup_printf("create the cluster %s, at %s%s%s", plan->cluster, plan->links[0],
                         plan->links[1] ? " and " : "", plan->links[1] ? plan->links[1] : "");
+
     for (int i = PLAN_LINKS; i-- > 0;) {
         if (!plan->links[i])
             continue;
         warn_if_dhcp_address(first, plan->links[i]);
         if (network_has_address(own, plan->links[i]))
             continue;
+
         plan_add_obstacle(first,
                           "it does not have the address %s: give one of its own with --link%d",
                           plan->links[i], i);
@@ -487,9 +517,11 @@ static void plan_install_into_existing_cluster(Plan *plan, HostInstallPlan *firs
                           "it is in the cluster %s, not %s: leave out --cluster, or use gantry "
                           "cluster rename",
                           plan->cluster, plan->wanted_cluster);
+
     for (const char *const *ring = host_facts_get_values(first->facts, "ring"); *ring; ring++)
         if (count < PLAN_LINKS && network_has_address(own, *ring))
             plan->links[count++] = g_strdup(*ring);
+
     for (int i = 0; i < PLAN_LINKS; i++)
         if (plan->wanted_links[i] &&
             !probed_host_fact_has_value(first, "ring", plan->wanted_links[i]))
@@ -514,6 +546,7 @@ static void plan_join(const Plan *plan, HostInstallPlan *machine)
     }
     if (HAS(machine, "cluster") && listed)
         return;
+
     /* If a member with this host name is online, it is another machine. If it is listed but
      * offline, it is this machine, reinstalled or interrupted while joining. */
     if (probed_host_fact_has_value(first, "seen", GET(machine, "name")) &&
@@ -523,6 +556,7 @@ static void plan_join(const Plan *plan, HostInstallPlan *machine)
             "the cluster %s has another node called %s: give this one another name "
             "with hostnamectl set-hostname NAME",
             plan->cluster, GET(machine, "name"));
+
     GString *text = g_string_new(NULL);
     g_string_printf(text, "join the cluster %s", plan->cluster);
     for (int i = 0; i < PLAN_LINKS && plan->links[i]; i++) {
@@ -535,10 +569,12 @@ static void plan_join(const Plan *plan, HostInstallPlan *machine)
                 plan->links[i], first->host);
             continue;
         }
+
         g_string_append_printf(text, "%s %s", i ? " and" : ", at", address);
         warn_if_dhcp_address(machine, address);
     }
     machine->steps[STEP_JOIN] = g_string_free(text, FALSE);
+
     if (HAS(machine, "storage"))
         plan_warn(
             machine,
@@ -580,6 +616,7 @@ static void plan_cluster_creation_and_joins(Plan *plan, HostInstallPlan *first)
         plan_install_into_existing_cluster(plan, first);
     else if (plan->machines->len > 1 || plan->wanted_cluster || plan->wanted_links[0])
         plan_new_cluster(plan, first);
+
     for (guint i = 1; i < plan->machines->len; i++) {
         HostInstallPlan *machine = plan->machines->pdata[i];
         if (HAS(machine, "probed") && !is_same_machine(machine, first))
@@ -587,10 +624,12 @@ static void plan_cluster_creation_and_joins(Plan *plan, HostInstallPlan *first)
         joins |= machine->steps[STEP_JOIN] != NULL;
         upgrades |= machine->steps[STEP_UPGRADE] != NULL;
     }
+
     if (joins)
         check_cluster_accepts_joins(plan, first);
     if (upgrades)
         warn_of_unlisted_cluster_nodes(plan, first);
+
     if (!HAS(first, "storage"))
         first->steps[STEP_STORAGE] =
             g_strdup("add the storage " PLAN_STORAGE ", in " PLAN_STORAGE_PATH);
@@ -602,6 +641,7 @@ void plan_compute_install_steps(Plan *plan)
     PTR_EACH (HostInstallPlan, machine, plan->machines) {
         if (!HAS(machine, "probed"))
             continue;
+
         check_os_and_hardware(machine);
         check_clock(machine);
         for (guint j = 0; j < EACH_INDEX(machine); j++)
@@ -609,6 +649,7 @@ void plan_compute_install_steps(Plan *plan)
         plan_packages(machine);
         plan_bridge(plan, machine);
     }
+
     if (HAS(first, "probed"))
         plan_cluster_creation_and_joins(plan, first);
     PTR_EACH (HostInstallPlan, machine, plan->machines)
@@ -656,11 +697,13 @@ char *plan_format_install_steps(const Plan *plan)
             g_string_append_printf(text, ": %s, %s, %s", GET(machine, "name"),
                                    GET(machine, "system"), GET(machine, "architecture"));
         g_string_append_c(text, '\n');
+
         for (int step = 0; step < STEP_COUNT; step++)
             if (machine->steps[step])
                 g_string_append_printf(text, "  - %s\n", machine->steps[step]);
         if (!count_install_steps(machine) && !machine->obstacles->len)
             g_string_append(text, "  nothing to do\n");
+
         append_labelled_lines(text, "Warning", machine->warnings);
         append_labelled_lines(text, "Obstacle", machine->obstacles);
     }
@@ -672,12 +715,14 @@ static json_t *host_install_plan_to_json(const HostInstallPlan *machine)
     static const char *const names[STEP_COUNT] = {"upgrade", "packages", "account", "bridge",
                                                   "create",  "join",     "storage", "role"};
     static const char *const states[] = {"planned", "done", "failed"};
+
     json_t *steps = json_array();
     for (int step = 0; step < STEP_COUNT; step++)
         if (machine->steps[step])
             json_array_append_new(steps, json_pack("{s:s,s:o,s:s}", "step", names[step], "text",
                                                    wire_json_string_new(machine->steps[step]),
                                                    "state", states[machine->states[step]]));
+
     return json_pack("{s:o,s:s?,s:s?,s:o,s:o,s:o}", "host", wire_json_string_new(machine->host),
                      "node", *host_facts_get_values(machine->facts, "name"), "system",
                      *host_facts_get_values(machine->facts, "system"), "steps", steps,

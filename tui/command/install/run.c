@@ -31,6 +31,7 @@ static char *format_install_progress(const Install *install)
         line = line ? line : g_string_new(NULL);
         if (!machine->progress) /* no progress yet: a password prompt may still appear */
             continue;
+
         int sent = ssh_shell_input_percent_sent(machine->shell);
         text_append_item(line, " | ", "%s: ", machine->plan->host);
         if (sent < 100)
@@ -52,12 +53,14 @@ gboolean install_wait_for_machines(const Install *install, GError **error)
 {
     g_autofree char *drawn = g_strdup("");
     gboolean ok = TRUE, shown = isatty(STDERR_FILENO);
+
     for (char *line; ok && (line = format_install_progress(install));) {
         if (shown && !g_str_equal(line, drawn))
             draw_status(line);
         text_replace_owned(&drawn, line);
         ok = client_iterate_main_loop(install->cmd->client, error);
     }
+
     if (shown && *drawn)
         draw_status("");
     return ok;
@@ -114,6 +117,7 @@ static void start_apt_dependency_check(const Install *install, Machine *machine)
                           "has a forced command, or the shell's profile ends the session");
     if (!plan_host_can_install_packages(plan))
         return;
+
     const Packages *packages = machine->packages = packages_find(
         install->arguments.packages, host_facts_get_first_value(plan->facts, "codename"),
         host_facts_get_first_value(plan->facts, "architecture"), &error);
@@ -122,11 +126,13 @@ static void start_apt_dependency_check(const Install *install, Machine *machine)
         plan_add_obstacle(plan, "%s", error->message);
         return;
     }
+
     GString *input = g_string_new(NULL);
     g_string_printf(input, "%s\n%s", packages ? packages->version : "",
                     packages ? packages->index : "");
     plan->source = packages ? g_strdup(packages->directory) : NULL;
     plan->resolved = TRUE;
+
     text_replace_with_copy(&machine->progress, "asking apt");
     ssh_shell_start(machine->shell, "resolve", input, on_machine_facts_output_line, machine);
 }
@@ -143,15 +149,18 @@ static gboolean probe_hosts_and_plan_install(const Install *install, GError **er
                 rounds[round](install, machine);
         if (!install_wait_for_machines(install, error))
             return FALSE;
+
         PTR_EACH (Machine, machine, install->machines) {
             g_autoptr(GError) failure = NULL;
             if (!machine->shell || ssh_shell_check_last_operation(machine->shell, &failure))
                 continue;
+
             plan_add_obstacle(machine->plan, "%s", failure->message);
             machine->plan->resolved = FALSE;
             g_clear_pointer(&machine->shell, ssh_shell_free);
         }
     }
+
     plan_compute_install_steps(install->plan);
     return TRUE;
 }
@@ -176,16 +185,20 @@ static gboolean check_arguments(const Install *install, GError **error)
             error, WIRE_ERROR_PARAMS, "packages",
             "%s is not a directory: --packages takes the directory of the .deb files",
             given->packages);
-    return check_option_format(
-               "cluster", given->cluster, "^[A-Za-z0-9][A-Za-z0-9._-]*$",
-               "letters, digits, dots, dashes and underscores, with a letter or digit "
-               "first",
-               error) &&
-           check_option_format("admin", given->admin, "^[a-z_][a-z0-9._-]*$",
-                               "a user name in lower case", error) &&
-           check_option_format("bridge", given->bridge, "^[A-Za-z0-9][A-Za-z0-9._-]*$",
-                               "the name of a NIC, or none", error) &&
-           check_option_format("sudo-password", given->sudo_password, "^[^\\n]*$", "one line",
+
+    if (!check_option_format(
+            "cluster", given->cluster, "^[A-Za-z0-9][A-Za-z0-9._-]*$",
+            "letters, digits, dots, dashes and underscores, with a letter or digit "
+            "first",
+            error))
+        return FALSE;
+    if (!check_option_format("admin", given->admin, "^[a-z_][a-z0-9._-]*$",
+                             "a user name in lower case", error))
+        return FALSE;
+    if (!check_option_format("bridge", given->bridge, "^[A-Za-z0-9][A-Za-z0-9._-]*$",
+                             "the name of a NIC, or none", error))
+        return FALSE;
+    return check_option_format("sudo-password", given->sudo_password, "^[^\\n]*$", "one line",
                                error);
 }
 
@@ -200,6 +213,7 @@ static gboolean add_argv_hosts_to_install_plan(const Install *install, GError **
                              "%s is not an SSH target: give every machine, even the local one, "
                              "as USER@ADDRESS",
                              host);
+
         Machine *machine = g_new0(Machine, 1);
         machine->plan = plan_add_install_target_host(install->plan, host);
         g_ptr_array_add(install->machines, machine);
@@ -224,17 +238,20 @@ static gboolean confirm_and_apply_install(const Install *install, GError **error
     const Plan *plan = install->plan;
     guint obstacles = plan_count_install_obstacles(plan);
     print_install_plan(install);
+
     if (obstacles)
         return wire_fail(error, WIRE_ERROR_STATE,
                          "%u obstacle%s: nothing was changed on any machine", obstacles,
                          obstacles == 1 ? "" : "s");
     if (install->arguments.plan || !plan_count_steps(plan))
         return TRUE;
+
     if (!cli_ask_to_continue(cmd, "changed", error))
         return FALSE;
     cli_print_text(cmd, "\n");
     if (!install_apply_plan(install, error))
         return FALSE;
+
     const char *first = ((const HostInstallPlan *)plan->machines->pdata[0])->host;
     cli_print_text(
         cmd,
@@ -259,15 +276,24 @@ gboolean cmd_install(const CommandContext *cmd, GError **error)
     plan->wanted_bridge = install.arguments.bridge;
     plan->wanted_links[0] = install.arguments.link0;
     plan->wanted_links[1] = install.arguments.link1;
-    if (!check_arguments(&install, error) || !add_argv_hosts_to_install_plan(&install, error) ||
-        !probe_hosts_and_plan_install(&install, error))
+
+    if (!check_arguments(&install, error))
         return FALSE;
+    if (!add_argv_hosts_to_install_plan(&install, error))
+        return FALSE;
+    if (!probe_hosts_and_plan_install(&install, error))
+        return FALSE;
+
     g_autoptr(GError) failure = NULL;
     gboolean ok = confirm_and_apply_install(&install, &failure);
+
     if (!cmd_is_human_output(cmd)) {
         g_autoptr(json_t) result = plan_install_steps_to_json(plan);
         wire_set_string(result, "error", ok ? NULL : failure->message);
         cmd_print_result(cmd, result);
     }
-    return ok || wire_pass(error, &failure);
+
+    if (!ok)
+        return wire_pass(error, &failure);
+    return TRUE;
 }

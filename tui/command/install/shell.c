@@ -83,6 +83,7 @@ static gboolean on_writable(int descriptor, GIOCondition condition, gpointer use
     shell->sent += (gsize)MAX(put, 0);
     if (put < 0 ? errno == EAGAIN || errno == EINTR : shell->sent < shell->input->len)
         return G_SOURCE_CONTINUE;
+
     (void)shutdown(descriptor, SHUT_WR);
     discard_pending_shell_input(shell);
     return G_SOURCE_REMOVE;
@@ -101,8 +102,10 @@ static gboolean on_readable(int descriptor, GIOCondition condition, gpointer use
             g_string_append_c(shell->line, buffer[i]);
         }
     }
+
     if (got > 0 || (got < 0 && (errno == EAGAIN || errno == EINTR)))
         return G_SOURCE_CONTINUE;
+
     shell->reading = 0;
     finish_command_if_done(shell);
     return G_SOURCE_REMOVE;
@@ -116,6 +119,7 @@ static void run_command(Shell *shell, const char *command, GString *input, Ended
     shell->input = input;
     shell->sent = 0;
     shell->ended = ended;
+
     shell->descriptor = tunnel_open_exec_channel(shell->tunnel, command, NULL);
     shell->busy = shell->descriptor >= 0;
     if (!shell->busy) {
@@ -123,6 +127,7 @@ static void run_command(Shell *shell, const char *command, GString *input, Ended
         wire_error_set(&shell->error, WIRE_ERROR_FAILED, "out of file descriptors");
         return;
     }
+
     shell->reading = g_unix_fd_add(shell->descriptor, G_IO_IN, on_readable, shell);
     shell->writing = g_unix_fd_add(shell->descriptor, G_IO_OUT, on_writable, shell);
 }
@@ -147,6 +152,7 @@ static gboolean ask_password(Shell *shell)
     g_autoptr(Prompt) prompt =
         prompt_new(PROMPT_PASSWORD, title, shell->tries++ ? "Incorrect, try again." : "");
     prompt_add_field(prompt, "Password", FALSE);
+
     g_auto(AskAnswers) answers = ask_on_terminal(prompt);
     if (answers)
         try_password(shell, answers[0]);
@@ -176,6 +182,7 @@ static void on_sudo_probed(Shell *shell)
     shell->login->sudo = shell->status != 0;
     if (shell->status == 0 || shell->status == ROOT_BY_SUDO)
         return;
+
     if (shell->status == ROOT_UNAVAILABLE)
         wire_error_set(&shell->error, WIRE_ERROR_NOT_ALLOWED,
                        "you are not root on the host, and it has no sudo: log in as root, or "
@@ -201,6 +208,7 @@ static void on_ssh_prompt(gpointer user)
     const Prompt *prompt = tunnel_pending_prompt(shell->tunnel);
     if (!prompt)
         return;
+
     g_auto(AskAnswers) answers = ask_on_terminal(prompt);
     client_login_cache_secret(shell->login, prompt, (const char *const *)answers);
     tunnel_answer_prompt(shell->tunnel, (const char *const *)answers);
@@ -257,6 +265,7 @@ void ssh_shell_free(Shell *shell)
 {
     if (!shell)
         return;
+
     close_remote_command_channel(shell);
     tunnel_close(shell->tunnel);
     g_string_free(shell->line, TRUE);
@@ -290,10 +299,12 @@ void ssh_shell_start(Shell *shell, const char *function, GString *input, ShellLi
         g_string_free(input, TRUE);
         return;
     }
+
     char *head = g_strdup_printf("%s%s%zu\n%s%s\n", password ? password : "",
                                  password ? "\n" : "", sizeof script - 1, script, function);
     g_string_prepend(input, head);
     secret_wipe_and_free(head);
+
     shell->on_line = on_line;
     shell->user = user;
     run_command(shell,
