@@ -49,6 +49,7 @@ static char *describe_found(const ConfNode *node)
         return g_strdup("a mapping");
     if (is_null(node))
         return g_strdup("nothing");
+
     enum { SHOWN = 40 };
     glong characters = g_utf8_strlen(node->text, -1);
     g_autofree char *start = g_utf8_substring(node->text, 0, MIN(characters, SHOWN));
@@ -110,7 +111,10 @@ static gboolean check_string(const ConfNode *node, const ConfEntry *entry, const
                         path, least, most, length);
         return FALSE;
     }
-    return !entry->check || entry->check(node->text) || refuse(node, entry, path, error);
+
+    if (entry->check && !entry->check(node->text))
+        return refuse(node, entry, path, error);
+    return TRUE;
 }
 
 static gboolean apply_scalar(ConfNode *node, const ConfEntry *entry, const char *path,
@@ -121,13 +125,16 @@ static gboolean apply_scalar(ConfNode *node, const ConfEntry *entry, const char 
         return refuse(node, entry, path, error);
     if (entry->type == CONF_STRING)
         return check_string(node, entry, path, error);
+
     if (entry->type == CONF_INTEGER)
         fits = parse_integer(node, entry);
     else if (entry->type == CONF_BOOLEAN)
         fits = parse_boolean(node);
     else
         fits = parse_choice(node, entry);
-    return fits || refuse(node, entry, path, error);
+    if (!fits)
+        return refuse(node, entry, path, error);
+    return TRUE;
 }
 
 static gboolean apply_list(ConfNode *node, const ConfEntry *entry, const char *path,
@@ -139,6 +146,7 @@ static gboolean apply_list(ConfNode *node, const ConfEntry *entry, const char *p
                         (guint)entry->min, most, node->children->len);
         return FALSE;
     }
+
     for (guint i = 0; i < node->children->len; i++) {
         g_autofree char *below = g_strdup_printf("%s[%u]", path, i);
         if (!apply(node->children->pdata[i], entry->item, below, error))
@@ -156,6 +164,7 @@ static gboolean apply_table(ConfNode *node, const ConfEntry *entry, const char *
                                 entry->expected, child->key);
             return FALSE;
         }
+
         g_autofree char *below = g_strdup_printf("%s.%s", path, child->key);
         if (!apply(child, entry->item, below, error))
             return FALSE;
@@ -205,10 +214,12 @@ static gboolean apply_mapping(ConfNode *node, const ConfEntry *members, const ch
             refuse_key(child, members, path, error);
             return FALSE;
         }
+
         g_autofree char *below = g_strjoin(*path ? "." : "", path, child->key, NULL);
         if (!apply(child, entry, below, error))
             return FALSE;
     }
+
     for (; members->name; members++) {
         if (find_child(node, members->name))
             continue;
@@ -241,9 +252,11 @@ static gboolean apply(ConfNode *node, const ConfEntry *entry, const char *path, 
         kind = CONF_NODE_MAPPING;
     if (kind == CONF_NODE_SCALAR)
         return apply_scalar(node, entry, path, error);
+
     fill_empty(node, kind);
     if (node->kind != kind)
         return refuse(node, entry, path, error);
+
     if (entry->type == CONF_LIST)
         return apply_list(node, entry, path, error);
     if (entry->type == CONF_TABLE)
@@ -276,9 +289,11 @@ static ConfNode *make_default(const ConfEntry *entry, const ConfNode *parent)
             g_ptr_array_add(node->children, make_default(member, node));
         return node;
     }
+
     ConfNode *node = conf_node_new(CONF_NODE_SCALAR, entry->name, parent);
     if (!entry->fallback)
         return node;
+
     node->text = g_strdup(entry->fallback);
     node->plain = TRUE;
     g_autoptr(GError) error = NULL;
@@ -369,6 +384,7 @@ static void prune(ConfNode *node, const ConfEntry *entry, const char *path, GPtr
             conf_drop_with_warning(node, i, why, warnings);
             continue;
         }
+
         g_autofree char *below = child->key
                                      ? g_strjoin(*path ? "." : "", path, child->key, NULL)
                                      : g_strdup_printf("%s[%u]", path, i);

@@ -34,12 +34,14 @@ ClusterCall *cluster_call(Cluster *cluster, guint node, const char *method, json
 {
     ClusterCall *call = g_new(ClusterCall, 1);
     *call = (ClusterCall){.reply = reply, .user = user};
+
     Connection *connection = cluster_get_node_connection(cluster, node);
     RpcClient *client = connection ? connection_get_rpc_client(connection) : NULL;
     if (client) {
         (void)rpc_call(client, method, params, deadline, on_cluster_call_reply, call);
         return call;
     }
+
     json_decref(params);
     const ModelNode *target = model_node_at(cluster->model, node);
     wire_error_set(&call->error, WIRE_ERROR_UNREACHABLE, "%s is unreachable",
@@ -87,6 +89,7 @@ static void on_watch_reply(const json_t *result, const GError *error, gpointer u
         }
         return;
     }
+
     member->watch = wire_get_integer(result, "watch", 0);
     model_begin_node_inventory_sync(member->cluster->model, member->index, member->watch);
 }
@@ -116,6 +119,7 @@ static void fetch_settings_if_changed(Member *member, const json_t *revision)
     gint64 reported = json_integer_value(revision);
     if (!revision || !cluster->events.settings || reported == cluster->settings)
         return;
+
     cluster->settings = reported;
     cluster_call_cancel(&cluster->settings_call);
     cluster->settings_call = cluster_call(cluster, member->index, "cluster.console", NULL,
@@ -130,6 +134,7 @@ static void update_peers_and_settings(Member *member, const json_t *params)
         const json_t *peers = json_object_get(object, "peers");
         if (!g_str_equal(wire_get_string(object, "kind", ""), "node"))
             continue;
+
         if (peers)
             members_store_reported_peers(member, peers);
         fetch_settings_if_changed(member, json_object_get(object, "console_settings"));
@@ -144,6 +149,7 @@ static void on_notification(Connection *connection, const char *method, const js
     gboolean ready = FALSE;
     if (strcmp(method, "watch.delta") != 0)
         return;
+
     if (model_apply_inventory_delta(cluster->model, member->index, params, &ready) ==
         MODEL_GAP) {
         json_t *old = json_pack("{s:I}", "watch", (json_int_t)member->watch);
@@ -151,6 +157,7 @@ static void on_notification(Connection *connection, const char *method, const js
                            NULL);
         subscribe_to_node_updates(member);
     }
+
     update_peers_and_settings(member, params);
     if (ready)
         cluster->events.changed(cluster, member->index, cluster->user);
@@ -165,6 +172,7 @@ static void on_connected(Member *member)
         connection_force_reconnect(member->connection, reason);
         return;
     }
+
     WireRole role = WIRE_ROLE_NONE, everywhere = WIRE_ROLE_NONE;
     (void)wire_role_from_name(peer->pool_role ? peer->pool_role : peer->role, &role);
     (void)wire_role_from_name(peer->role, &everywhere);
@@ -173,6 +181,7 @@ static void on_connected(Member *member)
         node->cluster_role = (gint8)everywhere;
         node->pool_methods = peer->pool_methods;
     }
+
     model_node_apply_hello(member->cluster->model, member->index, peer->node, peer->agent,
                            role);
     model_node_set_connection_state(member->cluster->model, member->index, MODEL_CONNECTION_UP,
@@ -188,6 +197,7 @@ static void on_connection(Connection *connection, gpointer user)
     if ((state == CONNECTION_WAITING || state == CONNECTION_REFUSED) &&
         members_try_next_address(member))
         return;
+
     const GError *error = connection_get_error(connection);
     const char *problem = error ? error->message : NULL;
     switch (state) {
@@ -214,6 +224,7 @@ static void on_connection(Connection *connection, gpointer user)
                                             MODEL_CONNECTION_CONNECTING, NULL);
         break;
     }
+
     cluster->events.asking(cluster, member->index, cluster->user);
     cluster->events.changed(cluster, member->index, cluster->user);
 }
@@ -246,6 +257,7 @@ static void add_configured_member(Cluster *cluster, const ClusterSetup *setup, g
     member->index = model_add_cluster_node(cluster->model, wanted->target, NULL);
     options.via = find_connection(cluster, setup, wanted->via);
     member->has_jump_host = wanted->via != NULL;
+
     g_autoptr(GError) error = NULL;
     g_autoptr(Target) target = connect_target_parse(wanted->target, &error);
     if (target)
@@ -254,6 +266,7 @@ static void add_configured_member(Cluster *cluster, const ClusterSetup *setup, g
     else
         model_node_set_connection_state(cluster->model, member->index, MODEL_CONNECTION_FAILED,
                                         error->message);
+
     g_ptr_array_add(cluster->members, member);
 }
 
@@ -269,6 +282,7 @@ Cluster *cluster_new(const ClusterSetup *setup, const char *ssh_config, gboolean
     cluster->ssh_config = g_strdup(ssh_config);
     cluster->once = once;
     cluster->alone = setup->alone;
+
     for (guint i = 0; i < MIN(setup->target_count, MODEL_NODES_MAX); i++)
         add_configured_member(cluster, setup, i);
     return cluster;
@@ -297,12 +311,15 @@ void cluster_free(Cluster *cluster)
 {
     if (!cluster)
         return;
+
     g_clear_handle_id(&cluster->review, g_source_remove);
     cluster_call_cancel(&cluster->settings_call);
+
     /* A tunnelled connection comes after its jump host, so close in reverse order. */
     for (guint i = cluster->members->len; i-- > 0;)
         if (cluster_get_member_at(cluster, i))
             cluster_member_free(cluster_get_member_at(cluster, i));
+
     g_ptr_array_unref(cluster->members);
     model_inventory_free(cluster->model);
     g_free(cluster->name);
@@ -352,6 +369,7 @@ void cluster_retry_connections(Cluster *cluster)
         if (!connection || (connection_state(connection) != CONNECTION_WAITING &&
                             connection_state(connection) != CONNECTION_REFUSED))
             continue;
+
         if (cluster_get_member_at(cluster, i)->routes)
             members_retry_all_ssh_routes(cluster_get_member_at(cluster, i));
         else

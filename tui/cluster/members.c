@@ -70,6 +70,7 @@ static gboolean try_next_ssh_route(Member *member)
         Connection *via = route->through ? find_jump_host_connection(member) : NULL;
         if (route->through && !via)
             continue;
+
         ConnectionOptions options = {.ssh_config = member->cluster->ssh_config,
                                      .via = via,
                                      .once = TRUE,
@@ -174,15 +175,18 @@ static void add_discovered_member(Cluster *cluster, const Member *reporter, cons
     const GPtrArray *nodes = model_get_objects_of_kind(cluster->model, OBJECT_NODE);
     if (!*name || routes->len == 0 || nodes->len >= MODEL_NODES_MAX)
         return;
+
     Member *member = g_new0(Member, 1);
     member->cluster = cluster;
     member->name = g_strdup(name);
     member->routes = g_steal_pointer(&routes);
     member->relay = make_relay_target(connection_target(reporter->connection), name);
+
     member->index = model_add_cluster_node(cluster->model, name, name);
     if (member->index >= cluster->members->len)
         g_ptr_array_set_size(cluster->members, (gint)member->index + 1);
     cluster->members->pdata[member->index] = member;
+
     (void)try_next_ssh_route(member);
     cluster->events.changed(cluster, member->index, cluster->user);
 }
@@ -194,6 +198,7 @@ static void forget_cluster_member(Member *member)
     model_node_remove(cluster->model, index);
     cluster->members->pdata[index] = NULL;
     cluster_member_free(member);
+
     cluster->events.asking(cluster, index, cluster->user);
     cluster->events.changed(cluster, index, cluster->user);
 }
@@ -207,6 +212,7 @@ static gboolean is_duplicate_cluster_member(const Member *member)
     PTR_EACH (const Member, other, name ? member->cluster->members : NULL) {
         if (!other || other == member || g_strcmp0(member_node_name(other), name) != 0)
             continue;
+
         gboolean stays = !other->name && (member->name || EACH_INDEX(other) < member->index);
         if (stays && (member->name || (member->peers && other->peers)))
             return TRUE;
@@ -221,6 +227,7 @@ static gboolean is_member_listed_by_peers(const Member *member)
     PTR_EACH (const Member, other, member->cluster->members) {
         if (!other || other == member || !is_connected(other))
             continue;
+
         any_connected = TRUE;
         if (find_peer(other, member->name))
             return TRUE;
@@ -236,11 +243,13 @@ static gboolean was_removed_by_peers(const Member *member)
     gboolean removed = FALSE;
     if (is_connected(member) || !node->cluster)
         return FALSE;
+
     PTR_EACH (const Member, other, cluster->members) {
         if (!other || !is_connected(other) || !other->peers ||
             !find_peer(member, member_node_name(other)) ||
             model_node_at(cluster->model, EACH_INDEX(other))->cluster != node->cluster)
             continue;
+
         if (find_peer(other, node->name))
             return FALSE;
         removed = TRUE;
@@ -259,6 +268,7 @@ static void update_members_from_peer_lists(Cluster *cluster)
                 model_node_set_name(cluster->model, known->index,
                                     wire_get_string(peer, "name", ""));
         }
+
     PTR_EACH (Member, member, cluster->members)
         if (member && (is_duplicate_cluster_member(member) ||
                        (member->name ? !is_member_listed_by_peers(member)
@@ -277,19 +287,23 @@ static char *nodes_reporting_member_lost(const Member *member, gint64 *since)
     const char *name = member_node_name(member) ? member_node_name(member) : node->name;
     g_autoptr(GString) names = g_string_new(NULL);
     *since = 0;
+
     PTR_EACH (const Member, other, name ? cluster->members : NULL) {
         if (!other || other == member || !is_connected(other))
             continue;
+
         const json_t *peer = find_peer(other, name);
         const json_t *seen = json_object_get(peer, "member");
         gint64 lost = wire_get_integer(peer, "lost_since", 0);
         if (lost > 0 && (*since == 0 || lost < *since))
             *since = lost;
+
         if (json_is_true(seen))
             return NULL;
         if (json_is_false(seen))
             text_append_item(names, ", ", "%s", member_node_name(other));
     }
+
     return names->len ? g_strdup(names->str) : NULL;
 }
 
@@ -334,6 +348,7 @@ static void update_members_lost_state(const Cluster *cluster)
             member ? nodes_reporting_member_lost(member, &since) : NULL;
         if (!member || member->lost == (reporters != NULL))
             continue;
+
         member->lost = reporters != NULL;
         if (reporters)
             mark_member_lost(member, reporters, since);
@@ -362,6 +377,7 @@ void members_fetch_guests_via_peer(Member *member)
         if (!other || other == member || !is_connected(other) ||
             !json_is_true(json_object_get(find_peer(other, node->name), "member")))
             continue;
+
         member->guest_query_node = i;
         member->guest_query = cluster_call(
             member->cluster, i, "cluster.guests", json_pack("{s:s}", "node", node->name),

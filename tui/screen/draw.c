@@ -63,8 +63,10 @@ int draw_text(Screen *screen, int row, int column, int columns, Role role, const
     wchar_t fitted[COLUMNS_MAX * 3 + 2];
     if (!clip_to_screen(row, column, &columns))
         return 0;
+
     int used = text_fit_to_width(text, columns, glyph_char(GLYPH_MORE, &screen->glyphs),
                                  screen->utf8, fitted, G_N_ELEMENTS(fitted));
+
     set_current_style(&screen->styles[role]);
     if (is_short_ascii(fitted, used))
         write_cells_to_window(screen, row, column, role, fitted, used);
@@ -102,6 +104,7 @@ void draw_padded_text(Screen *screen, int row, int column, int columns, Role rol
         align == ALIGN_RIGHT ? MAX(columns - text_display_width(text, screen->utf8), 0) : 0;
     if (before)
         draw_blank_box(screen, (Box){row, column, 1, before}, role);
+
     int used = draw_text(screen, row, column + before, columns - before, role, text);
     int after = columns - before - used;
     if (after > 0)
@@ -199,11 +202,13 @@ void draw_border(Screen *screen, Box box, Role role)
     cchar_t across =
         make_curses_cell(screen, role, glyph_char(GLYPH_HORIZONTAL, &screen->glyphs));
     cchar_t down = make_curses_cell(screen, role, glyph_char(GLYPH_VERTICAL, &screen->glyphs));
+
     set_current_style(&screen->styles[role]);
     (void)mvwhline_set(stdscr, box.row, box.column, &across, box.columns);
     (void)mvwhline_set(stdscr, bottom, box.column, &across, box.columns);
     (void)mvwvline_set(stdscr, box.row, box.column, &down, box.rows);
     (void)mvwvline_set(stdscr, box.row, right, &down, box.rows);
+
     draw_glyph(screen, box.row, box.column, role, GLYPH_TOP_LEFT);
     draw_glyph(screen, box.row, right, role, GLYPH_TOP_RIGHT);
     draw_glyph(screen, bottom, box.column, role, GLYPH_BOTTOM_LEFT);
@@ -214,6 +219,7 @@ Box draw_titled_box(Screen *screen, Box box, Role role, const char *title)
 {
     draw_blank_box(screen, box, ROLE_TEXT);
     draw_border(screen, box, role);
+
     if (title && *title) {
         int used =
             draw_text(screen, box.row, box.column + 3, box.columns - 6, ROLE_TITLE, title);

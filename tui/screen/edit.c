@@ -17,6 +17,7 @@ static char **editor_argv(const char *path, GError **error)
         editor = g_getenv("EDITOR");
     if (!editor || !*editor)
         editor = "vi";
+
     g_autoptr(GError) failure = NULL;
     char **words = NULL;
     int count;
@@ -24,6 +25,7 @@ static char **editor_argv(const char *path, GError **error)
         return wire_fail_null(error, WIRE_ERROR_PARAMS,
                               "the editor \"%s\" ($VISUAL or $EDITOR): %s", editor,
                               failure->message);
+
     words = g_renew(char *, words, (gsize)count + 2);
     words[count] = g_strdup(path);
     words[count + 1] = NULL;
@@ -37,9 +39,11 @@ gboolean edit_file(const char *path, GError **error)
     g_auto(GStrv) words = editor_argv(path, error);
     if (!words)
         return FALSE;
-    if (g_spawn_sync(NULL, words, NULL, G_SPAWN_SEARCH_PATH | G_SPAWN_CHILD_INHERITS_STDIN,
-                     NULL, NULL, NULL, NULL, &status, &failure) &&
-        g_spawn_check_wait_status(status, &failure))
+
+    const GSpawnFlags flags = G_SPAWN_SEARCH_PATH | G_SPAWN_CHILD_INHERITS_STDIN;
+    if (g_spawn_sync(NULL, words, NULL, flags, NULL, NULL, NULL, NULL, &status, &failure))
+        (void)g_spawn_check_wait_status(status, &failure);
+    if (!failure)
         return TRUE;
     return wire_fail(error, WIRE_ERROR_CANCELLED, "nothing was changed: the editor %s: %s",
                      words[0], failure->message);
@@ -53,12 +57,14 @@ char *edit_text(const char *text, const char *name, gsize max, GError **error)
     if (!directory)
         return wire_fail_null(error, WIRE_ERROR_FAILED,
                               "cannot create a file for the editor: %s", failure->message);
+
     g_autofree char *path = g_build_filename(directory, name, NULL);
     if (!io_write_path(path, text, -1, 0600, &failure))
         wire_error_set(error, WIRE_ERROR_FAILED, "cannot write the file for the editor: %s",
                        failure->message);
     else if (edit_file(path, error))
         edited = text_file_read(path, max, error);
+
     (void)g_unlink(path);
     (void)g_rmdir(directory);
     return edited;
@@ -70,6 +76,7 @@ char *edit_save_draft(const char *text, const char *name)
     g_auto(Descriptor) descriptor = g_file_open_tmp(name, &path, NULL);
     if (descriptor < 0)
         return NULL;
+
     if (io_write_text(descriptor, text))
         return g_steal_pointer(&path);
     (void)g_unlink(path);

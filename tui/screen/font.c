@@ -22,6 +22,7 @@ Font *font_read(int terminal, const char *term)
     Font font = {0};
     g_autofree struct unipair *entries = g_new(struct unipair, PAIRS_MAX);
     struct unimapdesc map = {.entry_ct = PAIRS_MAX, .entries = entries};
+
     if (ioctl(terminal, GIO_UNIMAP, &map) >= 0 && map.entry_ct > 0) {
         font = (Font){g_memdup2(entries, map.entry_ct * sizeof *entries), map.entry_ct};
         qsort(font.pairs, font.count, sizeof *font.pairs, compare_font_map_codepoints);

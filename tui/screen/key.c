@@ -32,6 +32,7 @@ const char *key_format_keystroke_name(Key key, char *buffer, size_t size)
             return buffer;
         }
     }
+
     char letter[8] = "";
     if (key >= K_F1 && key < K_F1 + 64)
         g_snprintf(buffer, size, "%sF%d", alt, key - K_F1 + 1);
@@ -53,23 +54,27 @@ bool key_parse_keystroke_name(const char *text, Key *out)
         *out |= KEY_ALT;
         return true;
     }
+
     for (size_t i = 0; i < G_N_ELEMENTS(names); i++) {
         if (g_ascii_strcasecmp(names[i].name, text) == 0) {
             *out = names[i].key;
             return true;
         }
     }
+
     if (g_ascii_strncasecmp(text, "Ctrl-", 5) == 0 && text[5] && !text[6] &&
         ((g_ascii_toupper(text[5]) >= '@' && g_ascii_toupper(text[5]) <= '_'))) {
         *out = K_CTRL(g_ascii_toupper(text[5]));
         return true;
     }
+
     guint64 number;
     if (g_ascii_toupper(text[0]) == 'F' && text[1] &&
         g_ascii_string_to_unsigned(text + 1, 10, 1, 63, &number, NULL)) {
         *out = K_F1 + (Key)number - 1;
         return true;
     }
+
     gunichar c = g_utf8_get_char_validated(text, -1);
     if (c == (gunichar)-1 || c == (gunichar)-2 || c <= 32 || *g_utf8_next_char(text))
         return false;

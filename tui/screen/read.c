@@ -41,6 +41,7 @@ void screen_define_keys(void)
     for (size_t i = 0; i < G_N_ELEMENTS(table); i++)
         for (size_t j = 0; j < G_N_ELEMENTS(table[i].sequences) && table[i].sequences[j]; j++)
             (void)define_key(table[i].sequences[j], table[i].curses);
+
     /* xterm's sequences for the keys from K_UP to K_DELETE with Shift, Alt and Ctrl: the number
      * and the final character of CSI NUMBER ; MODIFIERS. */
     static const char *const keys[] = {"1A", "1B", "1D", "1C", "1H",
@@ -68,6 +69,7 @@ static bool read_mouse(Screen *screen)
     MEVENT event;
     if (getmouse(&event) != OK)
         return false;
+
     gint64 now = g_get_monotonic_time();
     ScreenMouse mouse = {event.y, event.x, MOUSE_PRESS};
     if (event.bstate & BUTTON4_PRESSED) {
@@ -85,6 +87,7 @@ static bool read_mouse(Screen *screen)
                 event.x == mouse.column)
                 mouse.what = MOUSE_DOUBLE;
     }
+
     screen->mouse = mouse;
     return true;
 }
@@ -94,6 +97,7 @@ static Key translate_curses_key_code(Screen *screen, int code)
     for (size_t i = 0; i < G_N_ELEMENTS(table); i++)
         if (table[i].curses == code)
             return table[i].key;
+
     if (code >= KEY_F(1) && code <= KEY_F(63))
         return K_F1 + code - KEY_F(1);
     if (code >= CURSES_MODIFIED)
@@ -110,6 +114,7 @@ static Key decode_utf8(Screen *screen, char byte)
     wchar_t character = 0;
     if (mbrtowc(&character, &byte, 1, &screen->decoder) != (size_t)-1)
         return (Key)character;
+
     screen->decoder = (mbstate_t){0};
     if (mbrtowc(&character, &byte, 1, &screen->decoder) == (size_t)-1)
         screen->decoder = (mbstate_t){0};
@@ -129,9 +134,11 @@ static Key read_curses_key(Screen *screen)
         }
         if (code == 0)
             return K_SPACE | KEY_CONTROL;
+
         key = code > UCHAR_MAX ? translate_curses_key_code(screen, code)
                                : decode_utf8(screen, (char)code);
     } while (!key && !mbsinit(&screen->decoder));
+
     return key == 8 ? K_BACKSPACE : key == '\n' ? K_ENTER : key;
 }
 
@@ -143,6 +150,7 @@ Key screen_read_key(Screen *screen)
         key = read_curses_key(screen);
     if (key != K_ESC)
         return key;
+
     /* Esc followed immediately by a character is that character with Alt. */
     Key next = read_curses_key(screen);
     if (next > 32 && next < KEY_FIRST)

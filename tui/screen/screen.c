@@ -43,6 +43,7 @@ static void flush_curses_output(Screen *screen)
     off_t size = lseek(file, 0, SEEK_CUR);
     if (size <= 0)
         return;
+
     g_autofree char *bytes = g_malloc((gsize)MIN(size, FRAME_MAX));
     ssize_t got = pread(file, bytes, (size_t)MIN(size, FRAME_MAX), 0);
     /* Rewind without truncating, so that the next frame reuses the file's pages. */
@@ -88,6 +89,7 @@ static void open_terminal(Screen *screen)
         screen->opened = true;
         return;
     }
+
     screen->before_flags = fcntl(screen->output, F_GETFL);
     if (screen->before_flags >= 0)
         (void)fcntl(screen->output, F_SETFL, screen->before_flags | O_NONBLOCK);
@@ -117,6 +119,7 @@ static void update_screen_size(Screen *screen)
     (void)ioctl(screen->output, TIOCGWINSZ, &size);
     int rows = choose_terminal_dimension(size.ws_row, "LINES", 1000, 24);
     int columns = choose_terminal_dimension(size.ws_col, "COLUMNS", 2000, 80);
+
     if (is_term_resized(rows, columns))
         (void)resizeterm(rows, columns);
     screen->too_small = rows < SCREEN_ROWS_MIN || columns < SCREEN_COLUMNS_MIN;
@@ -127,8 +130,10 @@ static void choose_colours(Screen *screen, const ScreenOptions *options)
     const char *no_color = g_getenv("NO_COLOR");
     if (options->no_color || (no_color && *no_color) || !has_colors())
         return;
+
     start_color();
     use_default_colors();
+
     const char *colorterm = g_getenv("COLORTERM");
     bool announced = text_is_any(colorterm, "truecolor", "24bit");
     screen->exact =
@@ -145,6 +150,7 @@ static ScreenStyle make_style(const Screen *screen, Role role, const SkinStyle *
     /* Without colour, the selection must still stand out. */
     if (screen->colours == 0 && (role == ROLE_SELECTED || role == ROLE_MATCH))
         attributes |= SKIN_REVERSE;
+
     if (attributes & SKIN_BOLD)
         style.attributes |= A_BOLD;
     /* The Linux console draws dim text in a dark grey that is unreadable on black. */
@@ -156,6 +162,7 @@ static ScreenStyle make_style(const Screen *screen, Role role, const SkinStyle *
         style.attributes |= A_REVERSE;
     if (screen->colours == 0)
         return style;
+
     int front = skin_nearest_colour(wanted->foreground, MAX(screen->colours, 16));
     int back = skin_nearest_colour(wanted->background, MAX(screen->colours, 16));
     if (screen->colours < 16) {
@@ -165,6 +172,7 @@ static ScreenStyle make_style(const Screen *screen, Role role, const SkinStyle *
         front = front >= 8 ? front - 8 : front;
         back = back >= 8 ? back - 8 : back;
     }
+
     if (front < 0 && back < 0)
         return style;
     if (init_extended_pair((int)role + 1, front, back) == OK)
@@ -211,6 +219,7 @@ static gboolean on_input(gint descriptor, GIOCondition condition, gpointer user)
         on_terminal_lost(screen);
     else
         screen->events.input(screen->user);
+
     if (screen->unreadable)
         on_terminal_lost(screen);
     return screen->lost ? G_SOURCE_REMOVE : G_SOURCE_CONTINUE;
@@ -247,6 +256,7 @@ static bool start_curses(Screen *screen, GError **error)
     if (!screen->curses)
         return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "the terminal '%s' cannot be used",
                          screen->term);
+
     /* meta() lets wgetch() return all eight bits. The sequence that it emits is discarded. */
     (void)meta(stdscr, TRUE);
     enable_curses_buffering(screen);
@@ -255,6 +265,7 @@ static bool start_curses(Screen *screen, GError **error)
     (void)typeahead(-1);
     leaveok(stdscr, FALSE);
     idlok(stdscr, FALSE);
+
     screen->pad = newpad(1, 1);
     nodelay(screen->pad, TRUE);
     keypad(screen->pad, TRUE);
@@ -276,26 +287,31 @@ static bool init_terminal_and_curses(Screen *screen, const ScreenOptions *option
 {
     static const TtyWriterEvents relay_events = {.drained = on_output_drained,
                                                  .lost = on_terminal_lost};
+
     if (!isatty(screen->input) || !isatty(screen->output))
         return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
                          "the console needs a terminal; use --plain for text, or the commands "
                          "(gantry help)");
     if (!screen_check_term(screen->term, screen->output, error))
         return false;
+
     open_terminal(screen);
     read_font(screen);
     (void)tcgetattr(screen->output, &screen->before);
     set_raw_mode(screen);
+
     screen->relay =
         tty_writer_new(screen->output, supports_xterm_modes(screen), &relay_events, screen);
     if (!start_curses(screen, error))
         return false;
+
     choose_colours(screen, options);
     screen->skin = skin_load_builtin("terminal");
     screen_set_skin(screen, options->skin);
     update_screen_size(screen);
     set_bracketed_paste(screen, true);
     screen_set_mouse(screen, options->mouse);
+
     GSource *keys = g_unix_fd_source_new(screen->input, G_IO_IN | G_IO_HUP | G_IO_ERR);
     /* Handle keys before data from the nodes. */
     g_source_set_priority(keys, G_PRIORITY_HIGH);
@@ -341,13 +357,16 @@ Screen *screen_open(const ScreenOptions *options, const ScreenEvents *events, gp
     screen->term = g_strdup(term ? term : "");
     screen->cursor_row = -1;
     screen->before_flags = -1;
+
     choose_charset(screen);
     screen->ascii |= options->ascii;
     screen->glyphs = glyphs_ascii;
+
     if (!init_terminal_and_curses(screen, options, error)) {
         screen_close(screen);
         return NULL;
     }
+
     job_control_watch_signals(on_process_suspending, on_process_resumed, screen);
     return screen;
 }
@@ -371,6 +390,7 @@ void screen_suspend(Screen *screen)
     (void)curs_set(1);
     clear_last_row();
     (void)endwin();
+
     flush_curses_output(screen);
     tty_writer_flush_with_timeout(screen->relay, DRAIN);
     /* Use TCSANOW, so that a terminal that does not read cannot block us. */
@@ -389,26 +409,31 @@ void screen_close(Screen *screen)
 {
     if (!screen)
         return;
+
     for (size_t i = 0; i < G_N_ELEMENTS(screen->sources); i++)
         gsource_destroy_and_clear(&screen->sources[i]);
     job_control_unwatch_signals();
+
     if (screen->curses) {
         screen_suspend(screen);
         delwin(screen->pad);
         delscreen(screen->curses);
     }
+
     if (screen->relay) {
         tty_writer_free(screen->relay);
         (void)tcsetattr(screen->output, TCSANOW, &screen->before);
     }
     if (screen->before_flags >= 0)
         (void)fcntl(screen->output, F_SETFL, screen->before_flags);
+
     if (screen->paint)
         (void)fclose(screen->paint);
     if (screen->keys)
         (void)fclose(screen->keys);
     if (screen->opened)
         (void)close(screen->output);
+
     skin_free(screen->skin);
     font_free(screen->font);
     g_free(screen->term);
@@ -459,6 +484,7 @@ bool screen_begin_frame(Screen *screen)
 {
     if (screen->lost || tty_writer_has_pending_output(screen->relay))
         return false;
+
     /* Empty cells have the text role's background. */
     cchar_t blank;
     int pair = screen->styles[ROLE_TEXT].pair;
@@ -516,6 +542,7 @@ void screen_set_skin(Screen *screen, const Skin *skin)
         skin_free(screen->skin);
         screen->skin = copy;
     }
+
     apply_skin(screen);
     screen_repaint(screen);
 }

@@ -183,15 +183,18 @@ static bool parse_colour(const char *word, int *out)
         *out = SKIN_DEFAULT;
         return true;
     }
+
     if (*word == '#' && strlen(word) == 7 &&
         g_ascii_string_to_unsigned(word + 1, 16, 0, 0xFFFFFF, &number, NULL)) {
         *out = SKIN_EXACT | (int)number;
         return true;
     }
+
     if (g_ascii_string_to_unsigned(word, 10, 0, 255, &number, NULL)) {
         *out = (int)number;
         return true;
     }
+
     bool bright = g_str_has_prefix(word, "bright-");
     int index = index_of_name(colour_names, G_N_ELEMENTS(colour_names),
                               bright ? word + strlen("bright-") : word);
@@ -206,6 +209,7 @@ gboolean skin_style_parse(const char *text, SkinStyle *out, GError **error)
     SkinStyle style = {SKIN_DEFAULT, SKIN_DEFAULT, 0};
     g_auto(GStrv) words = g_strsplit_set(text, " \t", -1);
     bool background = false;
+
     for (char **word = words; *word; word++) {
         int attribute = index_of_name(attributes, G_N_ELEMENTS(attributes), *word);
         if (attribute >= 0) {
@@ -220,6 +224,7 @@ gboolean skin_style_parse(const char *text, SkinStyle *out, GError **error)
                              *word);
         }
     }
+
     *out = style;
     return TRUE;
 }
@@ -234,6 +239,7 @@ Skin *skin_load_builtin(const char *name)
     for (size_t i = 0; i < G_N_ELEMENTS(builtin); i++) {
         if (strcmp(builtin[i].name, name) != 0)
             continue;
+
         Skin *skin = g_new0(Skin, 1);
         skin->name = g_strdup(name);
         for (int role = 0; role < ROLE_COUNT; role++)
@@ -282,12 +288,14 @@ int skin_palette_rgb(int index)
                                   0x00CDCD, 0xE5E5E5, 0x7F7F7F, 0xFF0000, 0x00FF00, 0xFFFF00,
                                   0x5C5CFF, 0xFF00FF, 0x00FFFF, 0xFFFFFF};
     static const int levels[6] = {0, 95, 135, 175, 215, 255};
+
     if (index < 16)
         return basic[index];
     if (index >= 232) {
         int grey = 8 + (index - 232) * 10;
         return grey << 16 | grey << 8 | grey;
     }
+
     index -= 16;
     return levels[index / 36] << 16 | levels[index / 6 % 6] << 8 | levels[index % 6];
 }
@@ -303,6 +311,7 @@ int skin_nearest_colour(int colour, int colours)
 {
     if (colour < 0 || (colour < SKIN_EXACT && colour < colours))
         return colour;
+
     int value = colour & SKIN_EXACT ? colour & 0xFFFFFF : skin_palette_rgb(colour);
     /* In a palette of 256, skip the first 16: the user may have redefined them. */
     int first = colours >= 256 ? 16 : 0, last = MIN(colours, 256), best = first;

@@ -36,6 +36,7 @@ static gboolean on_sigtstp_or_sigcont(gint descriptor, GIOCondition condition, g
 {
     guint64 count;
     (void)!read(descriptor, &count, sizeof count);
+
     if (listener.stop) {
         listener.stop = 0;
         listener.stopping(listener.user);
@@ -45,6 +46,7 @@ static gboolean on_sigtstp_or_sigcont(gint descriptor, GIOCondition condition, g
         (void)raise(SIGTSTP);
         set_signal_handler(SIGTSTP, on_signal);
     }
+
     listener.resumed(listener.user);
     return G_SOURCE_CONTINUE;
 }
@@ -56,9 +58,11 @@ void job_control_watch_signals(void (*stopping)(gpointer user), void (*resumed)(
     listener.resumed = resumed;
     listener.user = user;
     listener.stop = 0;
+
     listener.wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     listener.source = g_unix_fd_add_full(G_PRIORITY_HIGH, listener.wake, G_IO_IN,
                                          on_sigtstp_or_sigcont, NULL, NULL);
+
     set_signal_handler(SIGTSTP, on_signal);
     set_signal_handler(SIGCONT, on_signal);
 }

@@ -11,6 +11,7 @@ bool screen_check_term(const char *term, int output, GError **error)
         return wire_fail(
             error, WIRE_ERROR_UNAVAILABLE,
             "TERM is not set: set it to the terminal's type, e.g. TERM=xterm-256color");
+
     int found = 0;
     if (setupterm(term, output, &found) != OK)
         return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
@@ -19,6 +20,7 @@ bool screen_check_term(const char *term, int output, GError **error)
                              : "the terminal '%s' is not known here: install ncurses-term, or "
                                "set TERM to a similar type, e.g. xterm or vt100",
                          term);
+
     const char *cup = tigetstr("cup");
     bool capable = cup && cup != (const char *)-1;
     (void)del_curterm(cur_term);

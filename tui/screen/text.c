@@ -9,10 +9,16 @@ enum { MARKS_MAX = 2 };
 
 static bool is_invisible_or_bidi(gunichar c)
 {
-    return (c >= 0x200B && c <= 0x200F) || (c >= 0x202A && c <= 0x202E) ||
-           (c >= 0x2060 && c <= 0x206F) || c == 0x061C || c == 0xFEFF || c == 0x00AD ||
-           (c >= 0xFFF9 && c <= 0xFFFB) || (c >= 0xE0000 && c <= 0xE0FFF) || c == 0x2028 ||
-           c == 0x2029 || (c >= 0xFE00 && c <= 0xFE0F);
+    static const struct {
+        gunichar first, last;
+    } ranges[] = {{0x00AD, 0x00AD}, {0x061C, 0x061C}, {0x200B, 0x200F},
+                  {0x2028, 0x202E}, {0x2060, 0x206F}, {0xFE00, 0xFE0F},
+                  {0xFEFF, 0xFEFF}, {0xFFF9, 0xFFFB}, {0xE0000, 0xE0FFF}}; /* ascending */
+
+    for (size_t i = 0; i < G_N_ELEMENTS(ranges) && c >= ranges[i].first; i++)
+        if (c <= ranges[i].last)
+            return true;
+    return false;
 }
 
 static int char_width(gunichar c)
@@ -30,6 +36,7 @@ wchar_t text_next_char(const char **text, bool utf8, int *columns)
         *columns = 1;
         return (guchar)(*text)++[0];
     }
+
     while (**text) {
         gunichar c = g_utf8_get_char_validated(*text, -1);
         if (c == (gunichar)-1 || c == (gunichar)-2) {
@@ -37,14 +44,17 @@ wchar_t text_next_char(const char **text, bool utf8, int *columns)
             *columns = 1;
             return replacement;
         }
+
         *text = g_utf8_next_char(*text);
         if (is_invisible_or_bidi(c))
             continue;
+
         *columns = 1;
         if (c == '\t')
             return L' ';
         if (c >= 0x20 && c < 0x7F)
             return (wchar_t)c;
+
         int width = utf8 && c >= 0xA0 ? char_width(c) : -1; /* below 0xA0: controls */
         if (width < 0)
             return replacement;
@@ -73,12 +83,14 @@ int text_fit_to_width(const char *text, int columns, wchar_t more, bool utf8, wc
     size_t cut = 0;
     int cut_used = 0;
     wchar_t c;
+
     while (n + 2 < count && (c = text_next_char(&text, utf8, &width))) {
         if (width == 0) {
             if (n > 0 && marks++ < MARKS_MAX)
                 out[n++] = c;
             continue;
         }
+
         if (used + width > columns) {
             if (more && columns > 0) {
                 n = cut;
@@ -88,6 +100,7 @@ int text_fit_to_width(const char *text, int columns, wchar_t more, bool utf8, wc
             }
             break;
         }
+
         marks = 0;
         out[n++] = c;
         used += width;
@@ -96,6 +109,7 @@ int text_fit_to_width(const char *text, int columns, wchar_t more, bool utf8, wc
             cut_used = used;
         }
     }
+
     out[n] = 0;
     return used;
 }
@@ -112,11 +126,13 @@ char *text_sanitize(const char *text)
             text++;
             continue;
         }
+
         /* text_next_char() would skip it too, but also replace a newline or tab after it. */
         if (is_invisible_or_bidi(g_utf8_get_char_validated(text, -1))) {
             text = g_utf8_next_char(text);
             continue;
         }
+
         int columns;
         g_string_append_unichar(clean, (gunichar)text_next_char(&text, true, &columns));
     }
@@ -141,10 +157,12 @@ static void wrap_line(GPtrArray *lines, const char *line, int columns)
                 break;
             }
         }
+
         if (!*cursor) {
             g_ptr_array_add(lines, g_strdup(line));
             return;
         }
+
         const char *end = space && space > line ? space : cursor;
         if (end == line)
             return;

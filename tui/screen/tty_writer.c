@@ -71,6 +71,7 @@ static bool write_pending_output(TtyWriter *relay)
         else if (n == 0 || errno != EINTR)
             return n < 0 && errno == EAGAIN;
     }
+
     g_string_truncate(relay->pending, 0);
     relay->sent = 0;
     return true;
@@ -94,6 +95,7 @@ static gboolean on_writable(gint descriptor, GIOCondition condition, gpointer us
     }
     if (tty_writer_has_pending_output(relay))
         return G_SOURCE_CONTINUE;
+
     g_clear_pointer(&relay->writer, g_source_unref);
     relay->events.drained(relay->user);
     return G_SOURCE_REMOVE;
@@ -110,13 +112,16 @@ static void append_with_true_colours(TtyWriter *relay, const char *bytes, size_t
             g_string_append_len(relay->pending, bytes, end - bytes);
             return;
         }
+
         g_string_append_len(relay->pending, bytes, escape - bytes);
         bytes = escape;
+
         int index = 0;
         const char *digit = escape + 7;
         if ((memcmp(escape, "\033[38;5;", 7) == 0 || memcmp(escape, "\033[48;5;", 7) == 0))
             while (digit < end && g_ascii_isdigit(*digit) && index < 1000)
                 index = index * 10 + (*digit++ - '0');
+
         if (digit > escape + 7 && digit < end && *digit == 'm' && index < 256 &&
             relay->exact[index] >= 0) {
             int value = relay->exact[index];
@@ -133,6 +138,7 @@ void tty_writer_send_frame(TtyWriter *relay, const char *bytes, size_t length)
 {
     if (relay->lost || length == 0)
         return;
+
     bool synchronised = relay->synchronised && length >= SYNC_WORTH;
     if (synchronised)
         g_string_append(relay->pending, SYNC_BEGIN);
@@ -142,6 +148,7 @@ void tty_writer_send_frame(TtyWriter *relay, const char *bytes, size_t length)
         g_string_append_len(relay->pending, bytes, (gssize)length);
     if (synchronised)
         g_string_append(relay->pending, SYNC_END);
+
     if (relay->writer)
         return;
     if (!write_pending_output(relay))

@@ -45,6 +45,7 @@ static void on_list_page_query_reply(const json_t *result, const GError *error, 
         wire_json_unref_and_set(&answer->value, json_copy((json_t *)(gintptr)result));
         wire_set_integer(answer->value, LIST_NODE, answer->node);
     }
+
     answer->page->outdated = true;
     console_queue_redraw(answer->page->console);
 }
@@ -54,6 +55,7 @@ static Answer *ensure_reply_slot_for_query(ListPage *page, const ListSource *sou
     PTR_EACH (Answer, answer, page->answers)
         if (answer->source == source && (source->ask != LIST_ASK_ALL || answer->node == node))
             return answer;
+
     Answer *answer = g_new(Answer, 1);
     *answer = (Answer){page, source, node, .due = true};
     g_ptr_array_add(page->answers, answer);
@@ -122,6 +124,7 @@ static void on_inventory_changed(ModelChange change, ModelObject *object, guint6
         mark_page_queries_for_refresh(page);
     if (object->kind != OBJECT_NODE || change != MODEL_GONE)
         return;
+
     for (guint i = page->answers->len; i-- > 0;)
         if (((const Answer *)page->answers->pdata[i])->node == object->node)
             g_ptr_array_remove_index(page->answers, i);
@@ -145,6 +148,7 @@ static bool merge_duplicate_row(const ListPage *page, json_t *row, GHashTable *s
     char *identity = table_identify_record(page->table, row);
     json_t *first = g_hash_table_lookup(seen, identity);
     g_hash_table_insert(seen, identity, first ? first : row);
+
     const char *nodes = wire_get_string(first, "node", NULL),
                *node = wire_get_string(row, "node", NULL);
     if (nodes && node && strcmp(nodes, node) != 0)
@@ -160,6 +164,7 @@ static void add_rows_from_data_source(ListPage *page, const ListSource *source,
     g_autoptr(json_t) rows = json_array();
     const json_t *value = answer ? answer->value : NULL;
     const json_t *listed = source->member ? json_object_get(value, source->member) : NULL;
+
     if (source->shape)
         source->shape(page, value, rows);
     JSON_EACH (item, listed) {
@@ -168,10 +173,12 @@ static void add_rows_from_data_source(ListPage *page, const ListSource *source,
             source->amend(page, row);
         json_array_append_new(rows, row);
     }
+
     JSON_EACH (row, rows) {
         if (!json_is_object(row) ||
             (source->ask == LIST_ASK_ALL && merge_duplicate_row(page, row, seen)))
             continue;
+
         if (answer && source->ask != LIST_ASK_CLUSTER)
             wire_set_integer(row, LIST_NODE, answer->node);
         json_array_append(page->rows, row);
@@ -290,6 +297,7 @@ void list_rows_render_query_errors(const ListPage *page, Page *out)
         if (!answer->trouble || answer->source->optional ||
             !g_hash_table_add(seen, answer->trouble))
             continue;
+
         bool named = node && answer->source->ask == LIST_ASK_ALL &&
                      !g_str_has_prefix(answer->trouble, node->name);
         page_add_linef(out, ROLE_WARNING, "%s%s%s%s", named ? node->name : "",
@@ -322,6 +330,7 @@ void list_page_set_params(ListPage *page, json_t *params)
     g_ptr_array_set_size(page->answers, 0);
     table_set_records(page->table, NULL);
     list_page_set_filter(page, "");
+
     page->whole = false;
     page->outdated = true;
     console_queue_redraw(page->console);

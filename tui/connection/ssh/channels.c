@@ -39,12 +39,16 @@ int connection_open_stream(Connection *connection, const char *stream, GError **
     if (!is_stream_id(stream))
         return wire_fail_negative(error, WIRE_ERROR_PARSE,
                                   "%s: the agent returned an invalid stream identifier", name);
-    int agent = connection->tunnel
-                    ? tunnel_open_exec_channel(connection->tunnel, CONNECTION_BRIDGE, NULL)
-                    : local_agent_connect(connection->target->path, name, error);
+
+    int agent;
+    if (connection->tunnel)
+        agent = tunnel_open_exec_channel(connection->tunnel, CONNECTION_BRIDGE, NULL);
+    else
+        agent = local_agent_connect(connection->target->path, name, error);
     if (agent >= 0)
         return local_open_agent_stream_fd(agent, name, connection->target->relay, stream,
                                           error);
+
     if (connection->tunnel)
         wire_error_set(error, WIRE_ERROR_FAILED, "%s: out of file descriptors", name);
     return -1;
@@ -98,6 +102,7 @@ void connection_shell_close(ConnectionShell *shell)
 {
     if (!shell)
         return;
+
     if (shell->pid)
         local_shell_close(shell->descriptor, shell->pid);
     else

@@ -352,6 +352,7 @@ static void pick_interface_and_run_action(ListPage *page, const char *name)
 {
     Console *console = list_page_get_console(page);
     const Action *action = action_find(name);
+
     ModelLink *best = NULL;
     PTR_EACH (ModelLink, link,
               model_get_objects_of_kind(console_inventory(console), OBJECT_LINK))
@@ -364,6 +365,7 @@ static void pick_interface_and_run_action(ListPage *page, const char *name)
                              "no network card is free; 5 lists them all");
         return;
     }
+
     g_autoptr(GPtrArray) targets = object_to_array(&best->base);
     console_run_action(console, action, targets);
 }

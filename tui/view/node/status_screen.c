@@ -58,6 +58,7 @@ static void add_remote_access_section(Page *page, const GArray *keys)
         page_add_styled_field(page, ROLE_ACCENT, "Console", command);
         page_add_field_printf(page, "Shell", "ssh root@%s", first->text);
     }
+
     for (guint i = 0; i < MIN(addresses->len, ADDRESSES_MAX); i++) {
         const MachineAddress *address = &g_array_index(addresses, MachineAddress, i);
         page_add_field_printf(page, i ? "" : "Addresses", "%s on %s", address->text,
@@ -65,6 +66,7 @@ static void add_remote_access_section(Page *page, const GArray *keys)
     }
     if (addresses->len > ADDRESSES_MAX)
         page_add_field_printf(page, "", "and %u more", addresses->len - ADDRESSES_MAX);
+
     ARRAY_EACH (const SshKey, key, keys)
         page_add_field_printf(page, EACH_INDEX(key) ? "" : "Host keys", "%-8s%s", key->type,
                               key->print);
@@ -152,6 +154,7 @@ static void add_gantryd_status(Page *page, const ModelNode *node)
             "guests keep running. Log in and type: systemctl restart gantryd");
         return;
     }
+
     page_add_label_and_value(page, "Up for",
                              UNITS_DURATION(wall_clock_seconds() - (double)node->boot));
     /* Show the guest drivers that have a problem, such as libvirt. */
@@ -182,6 +185,7 @@ static void add_storage_status(Page *page, const Model *model)
     guint unavailable = 0;
     PTR_EACH (const ModelStorage, storage, storages)
         unavailable += g_strcmp0(storage->state, "available") != 0;
+
     if (unavailable)
         page_add_styled_field(page, ROLE_WARNING, "Storages",
                               unavailable == storages->len ? "none of them can be used"
@@ -198,12 +202,14 @@ static void add_status_section(Page *page, const Model *model)
     add_gantryd_status(page, node);
     if (node->connection != MODEL_CONNECTION_UP || !node->ready)
         return;
+
     const ModelCounts counts = model_count_cluster_objects(model);
     add_cluster_status(page, node);
     g_autofree char *other = counts.other ? g_strdup_printf(", %u other", counts.other) : NULL;
     page_add_field_printf(page, "Guests", "%u: %u running, %u stopped%s", counts.guests,
                           counts.running, counts.stopped, other ? other : "");
     add_storage_status(page, model);
+
     if (counts.alarms) {
         g_autofree char *text =
             g_strdup_printf("%u: log in to see what is wrong", counts.alarms);
@@ -220,10 +226,12 @@ static void draw_title(Screen *screen, const char *system)
     char clock[16], host[HOST_NAME_MAX + 1] = "";
     int columns = screen_columns(screen);
     (void)gethostname(host, sizeof host - 1);
+
     draw_blank_box(screen, (Box){0, 0, 1, columns}, ROLE_STATUS);
     int column = 1 + draw_text(screen, 0, 1, columns - 10, ROLE_TITLE, host);
     draw_printf(screen, 0, column, columns - column - 10, ROLE_STATUS, "   Gantry %s%s%s",
                 GANTRY_VERSION, system ? " on " : "", system ? system : "");
+
     units_format_time_of_day(wall_clock_seconds(), FALSE, clock, sizeof clock);
     draw_text(screen, 0, columns - 6, 5, ROLE_STATUS, clock);
 }
@@ -335,6 +343,7 @@ static void on_input(gpointer user)
         if (is_scroll_key(key))
             (void)pager_handle_key(self->pager, key);
     }
+
     if (self->login)
         g_main_loop_quit(self->loop);
     else
@@ -426,10 +435,12 @@ gboolean console_run_status_screen(gboolean ascii, GError **error)
     StatusScreen self = {.loop = g_main_loop_new(NULL, FALSE),
                          .pager = pager_new(false),
                          .model = read_machine_model()};
+
     self.cluster = cluster_new(&setup, NULL, FALSE, &cluster_events, &self);
     self.screen = screen_open(&options, &screen_events, &self, error);
     if (self.screen)
         run_main_loop(&self);
+
     gboolean opened = self.screen != NULL;
     screen_close(g_steal_pointer(&self.screen));
     cluster_call_cancel(&self.call);
@@ -440,6 +451,7 @@ gboolean console_run_status_screen(gboolean ascii, GError **error)
     g_free(self.model);
     g_free(self.processor);
     g_main_loop_unref(self.loop);
+
     if (opened && !self.login)
         wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
                        "the status screen exited before anyone logged in");
