@@ -2,6 +2,7 @@
 
 #include "backend/base/error.h"
 #include "backend/base/io.h"
+#include "backend/base/subprocess.h"
 #include "backend/base/text_file.h"
 
 #include <errno.h>
@@ -32,18 +33,25 @@ static char **editor_argv(const char *path, GError **error)
     return words;
 }
 
+/* The editor takes the terminal, for as long as the user likes. */
+static gboolean run_editor(char **words, GError **error)
+{
+    Subprocess editor = {.interactive = TRUE, .errors = SUBPROCESS_ERRORS_INHERIT};
+    if (!subprocess_start(&editor, (const char *const *)words, SUBPROCESS_INHERIT,
+                          SUBPROCESS_INHERIT, error))
+        return FALSE;
+
+    return g_spawn_check_wait_status(subprocess_wait(&editor, NULL), error);
+}
+
 gboolean edit_file(const char *path, GError **error)
 {
     g_autoptr(GError) failure = NULL;
-    int status;
     g_auto(GStrv) words = editor_argv(path, error);
     if (!words)
         return FALSE;
 
-    const GSpawnFlags flags = G_SPAWN_SEARCH_PATH | G_SPAWN_CHILD_INHERITS_STDIN;
-    if (g_spawn_sync(NULL, words, NULL, flags, NULL, NULL, NULL, NULL, &status, &failure))
-        (void)g_spawn_check_wait_status(status, &failure);
-    if (!failure)
+    if (run_editor(words, &failure))
         return TRUE;
     return wire_fail(error, WIRE_ERROR_CANCELLED, "nothing was changed: the editor %s: %s",
                      words[0], failure->message);

@@ -3,9 +3,12 @@
 #include "backend/base/directory.h"
 #include "backend/base/each.h"
 #include "backend/base/error.h"
+#include "backend/base/program.h"
 #include "backend/base/text.h"
 
 #include <string.h>
+
+enum { DPKG_SECONDS = 300 };
 
 static const char *const names[PACKAGES_COUNT] = {"gantry", "gantry-agent"};
 
@@ -25,17 +28,16 @@ void packages_free(Packages *packages)
 /* Runs a program and returns its output, or NULL if it fails. */
 static char *run_program(const char *const *argv, GError **error)
 {
-    g_autofree char *output = NULL, *error_output = NULL;
-    int status = 0;
-    if (!g_spawn_sync(NULL, (char **)(gintptr)argv, NULL, G_SPAWN_SEARCH_PATH, NULL, NULL,
-                      &output, &error_output, &status, NULL))
+    g_autoptr(GError) failure = NULL;
+    char *output = NULL;
+    if (program_run(argv, DPKG_SECONDS, &output, &failure))
+        return output;
+
+    if (wire_error_code(failure) == WIRE_ERROR_UNAVAILABLE)
         return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE,
                               "reading packages needs %s on this workstation: install dpkg",
                               argv[0]);
-
-    if (!g_spawn_check_wait_status(status, NULL))
-        return wire_fail_null(error, WIRE_ERROR_PARAMS, "%s", g_strchomp(error_output));
-    return g_steal_pointer(&output);
+    return wire_pass_null(error, &failure);
 }
 
 static gboolean is_newer_version(const char *version, const char *other)
@@ -92,7 +94,7 @@ static gboolean add_deb_file(Packages *packages, int which, const char *path, GS
     if (listing)
         control =
             run_program((const char *const[]){"dpkg-deb", "--field", path, NULL}, &failure);
-    if (!control && wire_error_code(failure) == WIRE_ERROR_UNAVAILABLE)
+    if (!control && wire_error_code(failure) != WIRE_ERROR_FAILED)
         return wire_pass(error, &failure);
     if (!control)
         return wire_fail(error, WIRE_ERROR_PARAMS,
