@@ -133,7 +133,7 @@ RULES = [
     Rule("poll and retry with backend/base/wait.h", r"\b(g_usleep|usleep|nanosleep|sleep)\(",
          but=("backend/base/wait.c", *PLAIN_SLEEPS)),
     Rule("programs are started with backend/base/subprocess.h", r"\b(g_spawn_(a?sync|command)\w*|popen|system)\(",
-         ("agent/", "backend/"), but=("backend/base/subprocess.c",)),
+         ("agent/", "backend/", "tui/"), but=("backend/base/subprocess.c",)),
     Rule("fork with subprocess_fork()", r"\bv?fork\(", but=("backend/base/subprocess.c",)),
     Rule("disks are read and written with backend/storage/block/disk_io.h", r"#include <libnbd\.h>|\bnbd_create\(",
          but=("backend/storage/block/disk_io.c",)),
