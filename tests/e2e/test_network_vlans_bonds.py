@@ -94,10 +94,26 @@ def vlans_without_ifupdown2(lab, rpc):
     same("since Gantry leaves them to commands in the file", [1, 2, 3, 20, 50], vlans_of(lab, "bond0"))
 
 
+def management(lab, rpc):
+    before = state(lab)
+    tagged = {"ports": "eth0,eth1", "vlan": 20, "address": "198.51.100.1/24", "gateway": "198.51.100.254"}
+    kept("one change makes a bond, a bridge and a VLAN", rpc, "network.setup", **tagged)
+    check("which carry traffic", answers(lab, "198.51.100.254"))
+    now = rpc.call("network.management")
+    same("and are read back, with each port's own MAC address",
+         (20, "active-backup", [before[port]["mac"] for port in ("eth0", "eth1")]),
+         (now["vlan"], now["bond"], [port["mac"] for port in now["ports"] if port["management"]]))
+    lab.sh("ip link delete vmbr0; ip link delete bond0; rm /run/network/ifstate*; ifup -a")
+    check("they work after a boot", answers(lab, "198.51.100.254"))
+    kept("the bond and the VLAN go", rpc, "network.setup", ports="eth1", vlan=0, address="192.0.2.1/24",
+         gateway="192.0.2.254")
+    check("and the other port carries the traffic", answers(lab, "192.0.2.254") and "bond0" not in state(lab))
+
+
 def start(lab):
     lab.sh("ip link delete vmbr0; ip link delete bond0; ip link set eth0 mtu 1500; ip link set eth1 mtu 1500")
     host_network.write(lab, INSTALLED)
-    lab.sh("mkdir -p /run/network && ifup eth0")
+    lab.sh("mkdir -p /run/network && ifup --force eth0")
 
 
 def test(lab):
@@ -120,6 +136,8 @@ def test(lab):
     vlan_removed(lab, rpc)
     vlan_aware_bridge(lab, rpc)
     vlans_without_ifupdown2(lab, rpc)
+    start(lab)
+    management(lab, rpc)
 
 
 # Outside of that kernel, which has no network.
