@@ -77,7 +77,7 @@ static gboolean set_parameter(Parser *parser, const WireParameter *parameter, co
 
     g_autofree char *doubt = size_text_explain_implausible(parameter, text);
     if (doubt)
-        cmd_print_warning("%s: %s", parameter->name, doubt);
+        command_print_warning("%s: %s", parameter->name, doubt);
 
     /* A repeated list option accumulates: "--tag a --tag b" means "--tag a,b". */
     json_t *earlier = json_object_get(parser->out->params, parameter->name);

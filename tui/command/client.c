@@ -107,7 +107,7 @@ static void on_notification(Connection *connection, const char *method, const js
 
 static void on_warning(Connection *connection, const char *text, gpointer user)
 {
-    cmd_print_notice("gantry: %s", text);
+    command_print_notice("gantry: %s", text);
 }
 
 static void node_free(gpointer data)
@@ -435,7 +435,7 @@ static gboolean fail_unknown_node(Client *client, const char *name, GError **err
     else
         wire_error_set(error, WIRE_ERROR_NOT_FOUND, "the cluster of %s has no node %s",
                        asked->node, name);
-    return cli_add_did_you_mean_hint(error, match_nearest_spelling(name, names));
+    return command_add_did_you_mean_hint(error, match_nearest_spelling(name, names));
 }
 
 gboolean client_select_node(Client *client, const char *name, GError **error)

@@ -34,21 +34,21 @@ gboolean command_parse_output_format(const char *name, OutputFormat *out)
 
 gboolean command_is_top_level_name(const char *word)
 {
-    return cli_is_command_noun(word) || text_is_any(word, "help", "version", "__complete");
+    return command_is_command_noun(word) || text_is_any(word, "help", "version", "__complete");
 }
 
 gboolean command_argv_is_reserved(char *const *words)
 {
     /* Until 0.3.0 these were no nouns, so without a verb each can still be a host. */
     if (text_is_any(words[0], "installer", "snapshot"))
-        return cli_find_command_or_alias(words[0], words[1]) != NULL;
+        return command_find_command_or_alias(words[0], words[1]) != NULL;
 
     return command_is_top_level_name(words[0]);
 }
 
 gboolean command_argv_looks_like_command(char *const *words)
 {
-    return command_is_top_level_name(words[0]) || cli_argv_looks_like_command(words);
+    return command_is_top_level_name(words[0]) || command_argv_looks_mistyped(words);
 }
 
 static int print_and_free(char *text)
@@ -61,9 +61,9 @@ static int print_and_free(char *text)
 static int report_unknown_command(char *const *words)
 {
     g_autoptr(GError) error = NULL;
-    g_autofree char *explanation = cli_explain_unknown_command(words);
+    g_autofree char *explanation = command_explain_unknown_command(words);
     wire_error_set(&error, WIRE_ERROR_PARAMS, "%s", explanation);
-    return cmd_report_error(error);
+    return command_report_error(error);
 }
 
 static int print_help(char *const *words)
@@ -75,11 +75,12 @@ static int print_help(char *const *words)
     if (g_str_equal(words[0], "all"))
         return print_and_free(help_for_noun(NULL));
 
-    const Command *command = cli_find_command_or_alias(words[0], words[1]);
+    const Command *command = command_find_command_or_alias(words[0], words[1]);
     if (command)
         return print_and_free(help_for_command(command));
-    return words[1] || !cli_is_command_noun(words[0]) ? report_unknown_command(words)
-                                                      : print_and_free(help_for_noun(words[0]));
+    return words[1] || !command_is_command_noun(words[0])
+               ? report_unknown_command(words)
+               : print_and_free(help_for_noun(words[0]));
 }
 
 /* A new secret must be typed twice. A typo in a key file's passphrase
@@ -172,10 +173,10 @@ static gboolean choose_node(const CommandContext *cmd, GError **error)
 
     if (wire_error_code(*error) != WIRE_ERROR_NOT_FOUND)
         return FALSE;
-    if (g_str_equal(node, "all") && cmd->command->run == cmd_node_upgrade)
-        return cli_add_did_you_mean_hint(error, "--all");
+    if (g_str_equal(node, "all") && cmd->command->run == command_node_upgrade)
+        return command_add_did_you_mean_hint(error, "--all");
     /* Keep the exit status that node drain has always returned. */
-    if (cmd->command->run == cmd_node_drain)
+    if (cmd->command->run == command_node_drain)
         (*error)->code = WIRE_ERROR_UNREACHABLE;
     return FALSE;
 }
@@ -189,7 +190,7 @@ static gboolean run_command_handler(const CommandContext *cmd, GError **error)
     const char *subject = cmd->command->loses
                               ? wire_get_string(cmd->params, cmd->command->parameters->name, "")
                               : "";
-    return cmd_confirm_data_loss(cmd, subject, error) && cmd->command->run(cmd, error);
+    return command_confirm_data_loss(cmd, subject, error) && cmd->command->run(cmd, error);
 }
 
 static int run_command(const Command *command, CommandOptions *options, char *const *words)
@@ -197,21 +198,21 @@ static int run_command(const Command *command, CommandOptions *options, char *co
     g_autoptr(GError) error = NULL;
     g_auto(Arguments) arguments = {0};
     if (!arguments_parse(command, words, options, &arguments, &error))
-        return cmd_report_error(error);
+        return command_report_error(error);
     if (arguments.help)
         return print_and_free(help_for_command(command));
 
     if (!offer_user_ssh_keys(command->parameters, options, arguments.params, &error))
-        return cmd_report_error(error);
+        return command_report_error(error);
     if (!ask_for_secrets(command->parameters, arguments.params, &error))
-        return cmd_report_error(error);
+        return command_report_error(error);
 
     g_autoptr(GString) warning = g_string_new(NULL);
     if (!parameter_expand_files_and_pipes(command->parameters, arguments.params, warning,
                                           &error))
-        return cmd_report_error(error);
+        return command_report_error(error);
     if (warning->len)
-        cmd_print_warning("%s", warning->str);
+        command_print_warning("%s", warning->str);
 
     g_autoptr(Client) client = NULL;
     if (command->unconnected)
@@ -232,11 +233,11 @@ static int run_command(const Command *command, CommandOptions *options, char *co
         fputs("gantry: --no-wait has no effect: this command has more to do after its task\n",
               stderr);
     if (!client)
-        return cmd_report_error(error);
+        return command_report_error(error);
     if (!choose_node(&cmd, &error))
-        return cmd_report_error(error);
+        return command_report_error(error);
 
-    output_set_compat_loader(cmd_load_compat_setting, &cmd);
+    output_set_compat_loader(command_load_compat_setting, &cmd);
     const gboolean succeeded = run_command_handler(&cmd, &error);
     output_set_compat_loader(NULL, NULL);
     if (succeeded)
@@ -246,7 +247,7 @@ static int run_command(const Command *command, CommandOptions *options, char *co
         wire_error_code(error) == WIRE_ERROR_NOT_FOUND &&
         g_strcmp0(wire_error_get_field_name(error), "guest") == 0)
         guests_suggest_name(&cmd, cmd.guests->pdata[0], &error);
-    return cmd_report_error(error);
+    return command_report_error(error);
 }
 
 int command_run(CommandOptions *options, char *const *words)
@@ -259,11 +260,11 @@ int command_run(CommandOptions *options, char *const *words)
     if (g_str_equal(noun, "__complete"))
         return complete_command_line(words + 1);
 
-    const Command *command = cli_find_command_for_argv(words);
+    const Command *command = command_find_command_for_argv(words);
     if (command)
         return run_command(command, options, words + (command->verb ? 2 : 1));
 
-    if (!cli_is_command_noun(noun) || (verb && *verb != '-'))
+    if (!command_is_command_noun(noun) || (verb && *verb != '-'))
         return report_unknown_command(words);
     if (text_is_any(verb, "--help", "-h"))
         return print_and_free(help_for_noun(noun));

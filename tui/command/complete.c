@@ -151,7 +151,7 @@ static void complete_verbs(const char *prefix, const char *noun)
         if (strcmp(c->noun, noun) == 0)
             print_completion_candidate(prefix, c->verb);
     for (const char *const *verb = spelling_common_verbs; *verb; verb++)
-        if (cli_find_command_or_alias(noun, *verb) && !command_find(noun, *verb))
+        if (command_find_command_or_alias(noun, *verb) && !command_find(noun, *verb))
             print_completion_candidate(prefix, *verb);
 }
 
@@ -201,7 +201,7 @@ static const WireParameter *find_option(const Command *command, const char *word
 
 static void complete_command_args(const CommandOptions *options, GPtrArray *words)
 {
-    const Command *command = cli_find_command_or_alias(words->pdata[0], words->pdata[1]);
+    const Command *command = command_find_command_or_alias(words->pdata[0], words->pdata[1]);
     CompletionQuery query = {options, command, words->pdata[words->len - 1], .lead = ""};
     const WireParameter *option = NULL;
     guint count = 0; /* number of arguments before the word being completed */

@@ -16,7 +16,7 @@
 #include <string.h>
 #include <unistd.h>
 
-int cmd_report_error(const GError *error)
+int command_report_error(const GError *error)
 {
     g_autofree char *message = wire_text_sanitize(error->message, -1, FALSE);
     fprintf(stderr, "gantry: %s\n", message);
@@ -30,28 +30,28 @@ int cmd_report_error(const GError *error)
     return wire_error_exit_status(wire_error_code(error));
 }
 
-gboolean cmd_print_text(const CommandContext *cmd, const char *text)
+gboolean command_print_text(const CommandContext *cmd, const char *text)
 {
     if (!output_print(text))
         *cmd->status = 1;
     return TRUE;
 }
 
-gboolean cmd_print_line(const CommandContext *cmd, const char *format, ...)
+gboolean command_print_line(const CommandContext *cmd, const char *format, ...)
 {
     g_autofree char *raw = TEXT_FROM_ARGUMENTS(format);
     g_autofree char *clean = text_sanitize(raw), *line = g_strconcat(clean, "\n", NULL);
-    return cmd_print_text(cmd, line);
+    return command_print_text(cmd, line);
 }
 
-gboolean cmd_print_table(const CommandContext *cmd, const CommandColumn *columns,
-                         const json_t *rows)
+gboolean command_print_table(const CommandContext *cmd, const CommandColumn *columns,
+                             const json_t *rows)
 {
     g_autofree char *table = output_format_table(columns, rows);
-    return cmd_print_text(cmd, table);
+    return command_print_text(cmd, table);
 }
 
-void cmd_print_notice(const char *format, ...)
+void command_print_notice(const char *format, ...)
 {
     g_autofree char *raw = TEXT_FROM_ARGUMENTS(format), *clean = text_sanitize(raw);
     fprintf(stderr, "%s\n", clean);
@@ -67,27 +67,27 @@ static void print_warning_mark(void)
     (void)fputs(FORM_MARK_WARNING, stderr);
 }
 
-void cmd_print_warning(const char *format, ...)
+void command_print_warning(const char *format, ...)
 {
     g_autofree char *text = TEXT_FROM_ARGUMENTS(format);
     print_warning_mark();
-    cmd_print_notice("Warning: %s", text);
+    command_print_notice("Warning: %s", text);
 }
 
-void cmd_begin_warning(const CommandContext *cmd)
+void command_begin_warning(const CommandContext *cmd)
 {
     if (!cmd->quiet)
         print_warning_mark();
 }
 
-gboolean cmd_is_human_output(const CommandContext *cmd)
+gboolean command_is_human_output(const CommandContext *cmd)
 {
     return cmd->options->format == OUTPUT_TABLE;
 }
 
-gboolean cmd_print_result(const CommandContext *cmd, const json_t *value)
+gboolean command_print_result(const CommandContext *cmd, const json_t *value)
 {
-    gboolean table = cmd_is_human_output(cmd);
+    gboolean table = command_is_human_output(cmd);
     g_autofree char *text = NULL;
     if (cmd->quiet)
         return TRUE;
@@ -102,17 +102,17 @@ gboolean cmd_print_result(const CommandContext *cmd, const json_t *value)
         text = output_json_object_to_text(value, cmd->command->object);
     else
         text = output_format_json(value);
-    return cmd_print_text(cmd, text);
+    return command_print_text(cmd, text);
 }
 
-gboolean cmd_report_if_unchanged(const char *before, const char *after)
+gboolean command_report_if_unchanged(const char *before, const char *after)
 {
     if (g_str_equal(before, after))
-        cmd_print_notice("nothing was changed");
+        command_print_notice("nothing was changed");
     return g_str_equal(before, after);
 }
 
-gboolean cmd_ask_yes_no(const CommandContext *cmd, const char *question, int seconds)
+gboolean command_ask_yes_no(const CommandContext *cmd, const char *question, int seconds)
 {
     if (confirm_arguments(cmd->params).yes)
         return TRUE;
@@ -123,24 +123,25 @@ gboolean cmd_ask_yes_no(const CommandContext *cmd, const char *question, int sec
 /* An interactive shell gives each command its own process group; a script's commands stay in
  * the script's group. A script must not block on a prompt that earlier releases did not
  * have. */
-gboolean cmd_should_confirm(const CommandContext *cmd)
+gboolean command_should_confirm(const CommandContext *cmd)
 {
     return !confirm_arguments(cmd->params).yes && getpgrp() == getpid() &&
            isatty(STDIN_FILENO) && isatty(STDOUT_FILENO) && ask_can_prompt_user();
 }
 
-gboolean cmd_confirm_data_loss(const CommandContext *cmd, const char *subject, GError **error)
+gboolean command_confirm_data_loss(const CommandContext *cmd, const char *subject,
+                                   GError **error)
 {
-    if (!cmd->command->loses || !cmd_should_confirm(cmd))
+    if (!cmd->command->loses || !command_should_confirm(cmd))
         return TRUE;
     g_autofree char *name = command_name(cmd->command);
     g_autofree char *question = g_strdup_printf(
         "%s%s%s: %s.\nGo on? [y/N] ", name, *subject ? " " : "", subject, cmd->command->loses);
-    return cmd_ask_yes_no(cmd, question, 0) ||
+    return command_ask_yes_no(cmd, question, 0) ||
            wire_fail(error, WIRE_ERROR_CANCELLED, "nothing was changed");
 }
 
-gboolean cmd_id_or_name_matches(const json_t *object, const char *word)
+gboolean command_id_or_name_matches(const json_t *object, const char *word)
 {
     const ClusterGuestItem item = cluster_guest_item(object);
     const char *id = WIRE_OR(item, id, ""), *number = strchr(id, '/');
@@ -148,7 +149,7 @@ gboolean cmd_id_or_name_matches(const json_t *object, const char *word)
            strcmp(WIRE_OR(item, name, ""), word) == 0;
 }
 
-json_t *cmd_params_for_method(const CommandContext *cmd, const WireMethod *method)
+json_t *command_params_for_method(const CommandContext *cmd, const WireMethod *method)
 {
     json_t *params = json_object();
     for (const WireParameter *row = method->parameters; row && row->name; row++)
@@ -156,41 +157,41 @@ json_t *cmd_params_for_method(const CommandContext *cmd, const WireMethod *metho
     return params;
 }
 
-json_t *cmd_send_rpc(const CommandContext *cmd, Connection *connection, const char *method,
-                     json_t *params, GError **error)
+json_t *command_send_rpc(const CommandContext *cmd, Connection *connection, const char *method,
+                         json_t *params, GError **error)
 {
     guint deadline = wire_method_find(method)->waits ? 0 : ANSWER_DEADLINE;
     return client_call(cmd->client, connection, method, params, deadline, error);
 }
 
-json_t *cmd_call_with_command_params(const CommandContext *cmd, Connection *connection,
-                                     const char *method, GError **error)
+json_t *command_call_with_command_params(const CommandContext *cmd, Connection *connection,
+                                         const char *method, GError **error)
 {
-    json_t *params = cmd_params_for_method(cmd, wire_method_find(method));
-    return cmd_send_rpc(cmd, connection, method, params, error);
+    json_t *params = command_params_for_method(cmd, wire_method_find(method));
+    return command_send_rpc(cmd, connection, method, params, error);
 }
 
-json_t *cmd_call_node(const CommandContext *cmd, guint index, const char *method,
-                      json_t *params, GError **error)
+json_t *command_call_node(const CommandContext *cmd, guint index, const char *method,
+                          json_t *params, GError **error)
 {
-    return cmd_send_rpc(cmd, client_connection(cmd->client, index, error), method, params,
-                        error);
+    return command_send_rpc(cmd, client_connection(cmd->client, index, error), method, params,
+                            error);
 }
 
-json_t *cmd_build_task_id_params(const char *task)
+json_t *command_build_task_id_params(const char *task)
 {
     return task_show_params_json(&(TaskShowParams){.task = task});
 }
 
-json_t *cmd_call_method(const CommandContext *cmd, Connection **connection, GError **error)
+json_t *command_call_method(const CommandContext *cmd, Connection **connection, GError **error)
 {
-    Connection *found = cmd_find_connection(cmd, error);
+    Connection *found = command_find_connection(cmd, error);
     if (connection)
         *connection = found;
-    return cmd_call_with_command_params(cmd, found, cmd->method->name, error);
+    return command_call_with_command_params(cmd, found, cmd->method->name, error);
 }
 
-int cmd_open_stream(Connection *connection, const json_t *answer, GError **error)
+int command_open_stream(Connection *connection, const json_t *answer, GError **error)
 {
     if (!answer)
         return -1;
@@ -199,13 +200,13 @@ int cmd_open_stream(Connection *connection, const json_t *answer, GError **error
     return connection_open_stream(connection, WIRE_OR(opened, stream, ""), error);
 }
 
-json_t *cmd_await_stream_end(const CommandContext *cmd, Connection *connection,
-                             const json_t *answer, GError **error)
+json_t *command_await_stream_end(const CommandContext *cmd, Connection *connection,
+                                 const json_t *answer, GError **error)
 {
     const StreamWaitParams opened = stream_wait_params(answer);
     StreamWaitParams params = {.stream = WIRE_OR(opened, stream, "")};
-    g_autoptr(json_t) ended =
-        cmd_send_rpc(cmd, connection, "stream.wait", stream_wait_params_json(&params), error);
+    g_autoptr(json_t) ended = command_send_rpc(cmd, connection, "stream.wait",
+                                               stream_wait_params_json(&params), error);
 
     const StreamWaitResult end = stream_wait_result(ended);
     if (!end.error || end.given.exit)

@@ -18,90 +18,94 @@ struct CommandContext {
     json_t *params;          /* the parsed arguments, validated against the parameter table */
     const GPtrArray *guests; /* see Arguments */
     Connection *connection;  /* connection to the command's target node, if known */
-    json_t *results; /* an array that collects cmd_print_result()'s JSON output; may be NULL */
+    json_t
+        *results; /* an array that collects command_print_result()'s JSON output; may be NULL */
     gboolean no_wait;
     gboolean quiet; /* run as a step of another command: do not print the plan or result */
     int *status;    /* the exit status */
 };
 
 /* Prints the error to standard error, and returns its exit status. */
-int cmd_report_error(const GError *error);
+int command_report_error(const GError *error);
 /* These write to standard output and return TRUE; a failure sets the status. They print a value
  * in the requested format, raw text, a line without control characters, and a table. */
-gboolean cmd_print_result(const CommandContext *cmd, const json_t *value);
-gboolean cmd_print_text(const CommandContext *cmd, const char *text);
-gboolean cmd_print_line(const CommandContext *cmd, const char *format, ...) G_GNUC_PRINTF(2, 3);
-gboolean cmd_print_table(const CommandContext *cmd, const CommandColumn *columns,
-                         const json_t *rows);
+gboolean command_print_result(const CommandContext *cmd, const json_t *value);
+gboolean command_print_text(const CommandContext *cmd, const char *text);
+gboolean command_print_line(const CommandContext *cmd, const char *format, ...)
+    G_GNUC_PRINTF(2, 3);
+gboolean command_print_table(const CommandContext *cmd, const CommandColumn *columns,
+                             const json_t *rows);
 /* Prints a line for the user to standard error, without control characters. */
-void cmd_print_notice(const char *format, ...) G_GNUC_PRINTF(1, 2);
+void command_print_notice(const char *format, ...) G_GNUC_PRINTF(1, 2);
 /* Returns TRUE if the output is human-readable, not JSON or YAML. */
-gboolean cmd_is_human_output(const CommandContext *cmd);
+gboolean command_is_human_output(const CommandContext *cmd);
 /* Returns TRUE, and tells the user, if an edited text is unchanged. */
-gboolean cmd_report_if_unchanged(const char *before, const char *after);
+gboolean command_report_if_unchanged(const char *before, const char *after);
 /* Asks a question that ends in [y/N], unless --yes is given. seconds: see ask_yes_or_no(). */
-gboolean cmd_ask_yes_no(const CommandContext *cmd, const char *question, int seconds);
+gboolean command_ask_yes_no(const CommandContext *cmd, const char *question, int seconds);
 
 /* Returns TRUE if the command is interactive and --yes was not given. */
-gboolean cmd_should_confirm(const CommandContext *cmd);
+gboolean command_should_confirm(const CommandContext *cmd);
 /* Asks an interactive user to confirm a command that destroys data of subject. Fails with
  * CANCELLED if declined. */
-gboolean cmd_confirm_data_loss(const CommandContext *cmd, const char *subject, GError **error);
+gboolean command_confirm_data_loss(const CommandContext *cmd, const char *subject,
+                                   GError **error);
 /* Whether the word is the object's id, the number in that id, or its name. */
-gboolean cmd_id_or_name_matches(const json_t *object, const char *word);
+gboolean command_id_or_name_matches(const json_t *object, const char *word);
 
 /* Returns the connection to the command's target node: the only one, or the one with the guest
  * or task. Returns NULL with an error if there is none or several. */
-Connection *cmd_find_connection(const CommandContext *cmd, GError **error);
+Connection *command_find_connection(const CommandContext *cmd, GError **error);
 /* Returns a new object with the command's parameters, limited to those the method accepts. */
-json_t *cmd_params_for_method(const CommandContext *cmd, const WireMethod *method);
+json_t *command_params_for_method(const CommandContext *cmd, const WireMethod *method);
 /* Like client_call(), with the usual deadline. */
-json_t *cmd_send_rpc(const CommandContext *cmd, Connection *connection, const char *method,
-                     json_t *params, GError **error);
-/* Like cmd_send_rpc(), passing those of the command's parameters that the method accepts. */
-json_t *cmd_call_with_command_params(const CommandContext *cmd, Connection *connection,
-                                     const char *method, GError **error);
-/* Like cmd_send_rpc(), on the client's node with that index; fails with the node's error if it
- * is not connected. */
-json_t *cmd_call_node(const CommandContext *cmd, guint index, const char *method,
-                      json_t *params, GError **error);
+json_t *command_send_rpc(const CommandContext *cmd, Connection *connection, const char *method,
+                         json_t *params, GError **error);
+/* Like command_send_rpc(), passing those of the command's parameters that the method accepts.
+ */
+json_t *command_call_with_command_params(const CommandContext *cmd, Connection *connection,
+                                         const char *method, GError **error);
+/* Like command_send_rpc(), on the client's node with that index; fails with the node's error if
+ * it is not connected. */
+json_t *command_call_node(const CommandContext *cmd, guint index, const char *method,
+                          json_t *params, GError **error);
 /* Finds the node, and calls the command's method there. connection may be NULL. */
-json_t *cmd_call_method(const CommandContext *cmd, Connection **connection, GError **error);
+json_t *command_call_method(const CommandContext *cmd, Connection **connection, GError **error);
 /* Attaches to the stream named in an RPC reply. Returns -1 on error, or if `answer` is NULL. */
-int cmd_open_stream(Connection *connection, const json_t *answer, GError **error);
+int command_open_stream(Connection *connection, const json_t *answer, GError **error);
 /* Waits for the stream named in answer to end; returns its result or fails with its error. */
-json_t *cmd_await_stream_end(const CommandContext *cmd, Connection *connection,
-                             const json_t *answer, GError **error);
+json_t *command_await_stream_end(const CommandContext *cmd, Connection *connection,
+                                 const json_t *answer, GError **error);
 
 /* Returns a new array of the `NOUN ls` rows with this name. Fails with NOT_FOUND if none. */
-json_t *cmd_find_rows_by_name(const CommandContext *cmd, const char *name, GError **error);
+json_t *command_find_rows_by_name(const CommandContext *cmd, const char *name, GError **error);
 
 /* Prompts for the parameter `confirm`, if the method has one and it was not given. */
-gboolean cmd_confirm_by_typing_name(const CommandContext *cmd, GError **error);
+gboolean command_confirm_by_typing_name(const CommandContext *cmd, GError **error);
 /* Waits for a task to end, showing progress on a terminal. Returns the final task object. */
-json_t *cmd_wait_task(const CommandContext *cmd, Connection *connection, const char *task,
-                      GError **error);
-/* Like cmd_wait_task(), with the task object in *ended. Ctrl-C on a terminal asks whether to
- * detach, cancel or keep waiting. Fails unless the task succeeded. */
-gboolean cmd_follow_task(const CommandContext *cmd, Connection *connection, const char *task,
-                         json_t **ended, GError **error);
+json_t *command_wait_task(const CommandContext *cmd, Connection *connection, const char *task,
+                          GError **error);
+/* Like command_wait_task(), with the task object in *ended. Ctrl-C on a terminal asks whether
+ * to detach, cancel or keep waiting. Fails unless the task succeeded. */
+gboolean command_follow_task(const CommandContext *cmd, Connection *connection,
+                             const char *task, json_t **ended, GError **error);
 /* Follows the task that reply names, and returns its object if it succeeds. Returns NULL if
  * reply is NULL. */
-json_t *cmd_await_task_from_reply(const CommandContext *cmd, Connection *connection,
-                                  const json_t *reply, GError **error);
+json_t *command_await_task_from_reply(const CommandContext *cmd, Connection *connection,
+                                      const json_t *reply, GError **error);
 /* Returns the error of a failed task, borrowed. */
-const char *cmd_get_error_text_of_task(const json_t *task);
+const char *command_get_error_text_of_task(const json_t *task);
 /* Completes a command from its call's reply: follows the task, if any, and prints the result or
  * the id of the created object. Returns FALSE if answer is NULL. */
-gboolean cmd_await_and_print_result(const CommandContext *cmd, Connection *connection,
-                                    const json_t *answer, GError **error);
+gboolean command_await_and_print_result(const CommandContext *cmd, Connection *connection,
+                                        const json_t *answer, GError **error);
 /* Prints the "kept", "pending" and "remarks" of a task's result to standard error. */
-void cmd_print_task_result_notes(const json_t *result);
+void command_print_task_result_notes(const json_t *result);
 /* Returns new parameters for a call about that task. */
-json_t *cmd_build_task_id_params(const char *task);
+json_t *command_build_task_id_params(const char *task);
 
 /* Sets the emulated release (wire/compat.h) to that of the first node that replies. Blocks. */
-void cmd_load_compat_setting(const CommandContext *cmd);
+void command_load_compat_setting(const CommandContext *cmd);
 /* Returns the command's table columns, or those of 0.1.0 if the cluster is in that
  * compatibility mode. Makes a blocking call to an agent only if the two sets differ. */
 const CommandColumn *command_get_columns_for_compat_mode(const CommandContext *cmd);
@@ -109,45 +113,50 @@ const CommandColumn *command_get_columns_for_compat_mode(const CommandContext *c
 /* ---- the functions of the commands, by file ---- */
 
 /* show.c: these commands query all nodes, unless the user names an object */
-CommandFunction cmd_list, cmd_show, cmd_show_listed_item, cmd_image_list_stored,
-    cmd_call_and_print_text, cmd_audit, cmd_node_metrics, cmd_whoami, cmd_api;
-/* Like cmd_list(), and warns of what may be missing. */
-CommandFunction cmd_guest_history;
+CommandFunction command_list, command_show, command_show_listed_item, command_image_list_stored,
+    command_call_and_print_text, command_audit, command_node_metrics, command_whoami,
+    command_api;
+/* Like command_list(), and warns of what may be missing. */
+CommandFunction command_guest_history;
 /* Merges identical rows from several nodes into one that lists them all. */
-CommandFunction cmd_list_from_all_members;
+CommandFunction command_list_from_all_members;
 /* For a list that is the same on all cluster nodes: queries only one node of each cluster. */
-CommandFunction cmd_list_rows_from_given_nodes;
+CommandFunction command_list_rows_from_given_nodes;
 /* Returns a new array with the rows of such a list. Prints failures, and sets the status. */
-json_t *cmd_query_all_nodes(const CommandContext *cmd);
-CommandFunction cmd_pool_list, cmd_pool_usage; /* guest/pools.c */
-/* Like cmd_run_method(); with --plan, prints the reply of the method METHOD_plan instead. */
-CommandFunction cmd_run_method_or_print_plan;
-/* set.c. cmd_modify_object_settings() changes an existing object by calling the method that
+json_t *command_query_all_nodes(const CommandContext *cmd);
+CommandFunction command_pool_list, command_pool_usage; /* guest/pools.c */
+/* Like command_run_method(); with --plan, prints the reply of the method METHOD_plan instead.
+ */
+CommandFunction command_run_method_or_print_plan;
+/* set.c. command_modify_object_settings() changes an existing object by calling the method that
  * creates objects of its kind. Settings that are not given keep their values. */
-CommandFunction cmd_modify_object_settings, cmd_guest_set, cmd_storage_set, cmd_image_remove;
-CommandFunction cmd_run_method, cmd_guest_delete, cmd_log, cmd_events; /* task.c */
-CommandFunction cmd_doctor, cmd_doctor_accept;                         /* node/doctor.c */
-CommandFunction cmd_node_log, cmd_node_service;                        /* node/service.c */
-CommandFunction cmd_backup_all, cmd_backup_prune;                      /* backup/backup.c */
-CommandFunction cmd_backup_files, cmd_backup_download_file;            /* backup/files.c */
-CommandFunction cmd_ceph_status, cmd_ceph_plan_and_apply;              /* cluster/ceph.c */
-CommandFunction cmd_cluster_status;                                    /* cluster/cluster.c */
-CommandFunction cmd_cluster_join;                                      /* cluster/join.c */
-CommandFunction cmd_cluster_quorum_device;             /* cluster/quorum_device.c */
-CommandFunction cmd_cluster_rekey, cmd_cluster_remove; /* cluster/rekey.c */
-CommandFunction cmd_cluster_set_link_address, cmd_cluster_link,
-    cmd_cluster_rename;                                            /* cluster/reconfigure.c */
-CommandFunction cmd_cluster_settings, cmd_console_settings;        /* cluster/settings.c */
-CommandFunction cmd_disk_wipe;                                     /* node/disk.c */
-CommandFunction cmd_guest_create, cmd_guest_edit, cmd_guest_notes; /* guest/definition.c */
-CommandFunction cmd_guest_migrate;                                 /* guest/migrate.c */
-CommandFunction cmd_node_drain, cmd_guest_recover, cmd_rebalance;  /* node/drain.c */
-CommandFunction cmd_ha_freeze, cmd_ha_preview, cmd_replica_test;   /* cluster/ha.c */
-CommandFunction cmd_import;                                        /* guest/import.c */
-CommandFunction cmd_install;                                       /* install/run.c */
-CommandFunction cmd_network_change, cmd_network_test;              /* network/networks.c */
-CommandFunction cmd_node_password;                                 /* node/password.c */
-CommandFunction cmd_export;                                        /* guest/export.c */
-CommandFunction cmd_image_upload;                                  /* upload.c */
-CommandFunction cmd_console, cmd_exec, cmd_guest_view_display;     /* guest/stream.c */
-CommandFunction cmd_guest_display, cmd_screenshot;                 /* guest/display.c */
+CommandFunction command_modify_object_settings, command_guest_set, command_storage_set,
+    command_image_remove;
+CommandFunction command_run_method, command_guest_delete, command_log,
+    command_events;                                                 /* task.c */
+CommandFunction command_doctor, command_doctor_accept;              /* node/doctor.c */
+CommandFunction command_node_log, command_node_service;             /* node/service.c */
+CommandFunction command_backup_all, command_backup_prune;           /* backup/backup.c */
+CommandFunction command_backup_files, command_backup_download_file; /* backup/files.c */
+CommandFunction command_ceph_status, command_ceph_plan_and_apply;   /* cluster/ceph.c */
+CommandFunction command_cluster_status;                             /* cluster/cluster.c */
+CommandFunction command_cluster_join;                               /* cluster/join.c */
+CommandFunction command_cluster_quorum_device;                 /* cluster/quorum_device.c */
+CommandFunction command_cluster_rekey, command_cluster_remove; /* cluster/rekey.c */
+CommandFunction command_cluster_set_link_address, command_cluster_link,
+    command_cluster_rename;                                         /* cluster/reconfigure.c */
+CommandFunction command_cluster_settings, command_console_settings; /* cluster/settings.c */
+CommandFunction command_disk_wipe;                                  /* node/disk.c */
+CommandFunction command_guest_create, command_guest_edit,
+    command_guest_notes;               /* guest/definition.c */
+CommandFunction command_guest_migrate; /* guest/migrate.c */
+CommandFunction command_node_drain, command_guest_recover, command_rebalance; /* node/drain.c */
+CommandFunction command_ha_freeze, command_ha_preview, command_replica_test;  /* cluster/ha.c */
+CommandFunction command_import;                               /* guest/import.c */
+CommandFunction command_install;                              /* install/run.c */
+CommandFunction command_network_change, command_network_test; /* network/networks.c */
+CommandFunction command_node_password;                        /* node/password.c */
+CommandFunction command_export;                               /* guest/export.c */
+CommandFunction command_image_upload;                         /* upload.c */
+CommandFunction command_console, command_exec, command_guest_view_display; /* guest/stream.c */
+CommandFunction command_guest_display, command_screenshot;                 /* guest/display.c */

@@ -36,7 +36,7 @@ static Connection *find_node_owning_named_object(const CommandContext *cmd,
         json_t *params = parameter->type == WIRE_TYPE_GUEST
                              ? guest_show_params_json(&guest)
                              : json_pack("{s:O}", parameter->name, name);
-        g_autoptr(json_t) result = cmd_call_node(cmd, i, look_up, params, &failure);
+        g_autoptr(json_t) result = command_call_node(cmd, i, look_up, params, &failure);
         if (result && found)
             return wire_fail_field_null(
                 error, WIRE_ERROR_AMBIGUOUS, parameter->name,
@@ -76,9 +76,10 @@ static Connection *find_node_with_guest_record(const CommandContext *cmd, const 
 {
     for (guint i = 0; i < client_node_count(cmd->client); i++) {
         Connection *connection = client_node_at(cmd->client, i)->connection;
-        g_autoptr(json_t) known = cmd_call_node(cmd, i, "cluster.guests", json_object(), NULL);
+        g_autoptr(json_t) known =
+            command_call_node(cmd, i, "cluster.guests", json_object(), NULL);
         WIRE_EACH (cluster_guest_item, one, cluster_guests_result(known).guests)
-            if (cmd_id_or_name_matches(one.json, guest))
+            if (command_id_or_name_matches(one.json, guest))
                 return has_node_connection_error(cmd, WIRE_OR(one, node, "")) ? NULL
                                                                               : connection;
         if (known)
@@ -119,7 +120,7 @@ static gboolean is_in_cluster(const CommandContext *cmd)
     return !node->error && connection_peer(node->connection)->peers;
 }
 
-Connection *cmd_find_connection(const CommandContext *cmd, GError **error)
+Connection *command_find_connection(const CommandContext *cmd, GError **error)
 {
     if (cmd->connection)
         return cmd->connection;

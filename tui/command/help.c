@@ -119,12 +119,13 @@ static void append_command_group_usage(GString *text, const Command *first)
 
     g_string_append_printf(text, "usage: gantry %s VERB [ARGUMENTS]\n\n", noun);
     for (const char *const *verb = spelling_common_verbs; *verb; verb++) {
-        const Command *command = cli_find_command_or_alias(noun, *verb);
+        const Command *command = command_find_command_or_alias(noun, *verb);
         if (!command || !command->verb) /* a command without verbs matches any verb */
             continue;
         g_autofree char *term = g_strconcat("  ", *verb, NULL), *name = command_name(command);
         g_autofree char *same = g_strconcat("the same as ", name, NULL);
-        if (g_str_equal(command->noun, noun) && cli_verbs_are_synonyms(command->verb, *verb))
+        if (g_str_equal(command->noun, noun) &&
+            command_verbs_are_synonyms(command->verb, *verb))
             append_subcommand_help(text,
                                    g_str_equal(command->verb, "create") ? command->verb : *verb,
                                    command, shown);

@@ -31,7 +31,7 @@ static void on_ssh_prompt(const Prompt *prompt, gpointer user)
 
 static void on_warning(const char *text, gpointer user)
 {
-    cmd_print_notice("gantry: %s", text);
+    command_print_notice("gantry: %s", text);
 }
 
 static Relayed *start_file_relay_server(const CommandContext *cmd, Connection *connection,
@@ -94,8 +94,8 @@ static gboolean reconnect_node(const Relayed *relayed)
 {
     Connection *connection = relayed->connection;
     const gint64 end = g_get_monotonic_time() + (gint64)RECONNECT_TIMEOUT * G_USEC_PER_SEC;
-    cmd_print_notice("the connection to %s is lost; the import resumes when it is back",
-                     connection_name(connection));
+    command_print_notice("the connection to %s is lost; the import resumes when it is back",
+                         connection_name(connection));
 
     while (!connection_get_rpc_client(connection)) {
         if (connection_state(connection) == CONNECTION_REFUSED) {
@@ -115,16 +115,17 @@ gboolean file_relay_follow_task_with_retry(Relayed *relayed, const char *task, j
     g_autoptr(GError) failure = NULL;
     do {
         g_clear_error(&failure);
-        if (cmd_follow_task(relayed->cmd, relayed->connection, task, ended, &failure))
+        if (command_follow_task(relayed->cmd, relayed->connection, task, ended, &failure))
             return TRUE;
     } while (wire_error_code(failure) == WIRE_ERROR_UNREACHABLE && reconnect_node(relayed));
 
     g_autofree char *aftermath = relay_server_format_guest_shutdowns(relayed->relay);
     if (!*ended)
-        cmd_print_notice("the node cannot read the source data unless this command is running: "
-                         "run the command again within %d minutes to resume",
-                         RECONNECT_TIMEOUT / 60);
+        command_print_notice(
+            "the node cannot read the source data unless this command is running: "
+            "run the command again within %d minutes to resume",
+            RECONNECT_TIMEOUT / 60);
     if (aftermath)
-        cmd_print_notice("%s", aftermath);
+        command_print_notice("%s", aftermath);
     return wire_pass(error, &failure);
 }

@@ -22,7 +22,7 @@ const char *file_relay_get_id(const Relayed *relayed);
  * ever shut down. Either argument may be NULL. */
 void file_relay_allow_guest_shutdown(Relayed *relayed, const char *guest);
 
-/* Like cmd_follow_task(), but reconnects to the node if the connection is lost. After a
+/* Like command_follow_task(), but reconnects to the node if the connection is lost. After a
  * failure, tells the user what was done to the host's guests. */
 gboolean file_relay_follow_task_with_retry(Relayed *relayed, const char *task, json_t **ended,
                                            GError **error);

@@ -44,7 +44,7 @@ static void on_tunnel_ready(gpointer user)
 
 static void on_warning(const char *text, gpointer user)
 {
-    cmd_print_notice("gantry: %s", text);
+    command_print_notice("gantry: %s", text);
 }
 
 static void on_channel_ended(guint channel, int exit_status, const char *reason, gpointer user)

@@ -22,9 +22,10 @@ static void print_changed_settings(const WireMethod *method, const json_t *befor
             continue;
 
         if (row->secret)
-            cmd_print_notice("%s: a new value (not shown)", row->name);
+            command_print_notice("%s: a new value (not shown)", row->name);
         else
-            cmd_print_notice("%s: %s%s%s", row->name, old ? old : "", old ? " -> " : "", new);
+            command_print_notice("%s: %s%s%s", row->name, old ? old : "", old ? " -> " : "",
+                                 new);
     }
 }
 
@@ -33,7 +34,7 @@ static gboolean configure_guest(const CommandContext *cmd, Connection *connectio
                                 const WireMethod *method, json_t *params, GError **error)
 {
     g_autoptr(json_t) shown =
-        cmd_call_with_command_params(cmd, connection, "guest.fields", error);
+        command_call_with_command_params(cmd, connection, "guest.fields", error);
     if (!shown)
         return FALSE;
 
@@ -42,22 +43,22 @@ static gboolean configure_guest(const CommandContext *cmd, Connection *connectio
     GuestConfigureParams seen = {.digest = present.digest};
     if (isatty(STDIN_FILENO))
         (void)json_object_update_missing_new(params, guest_configure_params_json(&seen));
-    if (isatty(STDIN_FILENO) && !cmd_ask_yes_no(cmd, "Change it? [y/N] ", 0))
+    if (isatty(STDIN_FILENO) && !command_ask_yes_no(cmd, "Change it? [y/N] ", 0))
         return wire_fail(error, WIRE_ERROR_CANCELLED, "nothing was changed");
 
     g_autoptr(json_t) reply =
-        cmd_send_rpc(cmd, connection, method->name, json_incref(params), error);
-    return cmd_await_and_print_result(cmd, connection, reply, error);
+        command_send_rpc(cmd, connection, method->name, json_incref(params), error);
+    return command_await_and_print_result(cmd, connection, reply, error);
 }
 
-gboolean cmd_guest_set(const CommandContext *cmd, GError **error)
+gboolean command_guest_set(const CommandContext *cmd, GError **error)
 {
     const WireMethod *hardware = wire_method_find(cmd->command->also);
-    g_autoptr(json_t) metadata = cmd_params_for_method(cmd, cmd->method);
-    g_autoptr(json_t) fields = cmd_params_for_method(cmd, hardware);
+    g_autoptr(json_t) metadata = command_params_for_method(cmd, cmd->method);
+    g_autoptr(json_t) fields = command_params_for_method(cmd, hardware);
     gboolean configures = json_object_size(fields) > 1;
 
-    Connection *connection = cmd_find_connection(cmd, error);
+    Connection *connection = command_find_connection(cmd, error);
     if (!connection ||
         (configures && !configure_guest(cmd, connection, hardware, fields, error)))
         return FALSE;
@@ -65,15 +66,15 @@ gboolean cmd_guest_set(const CommandContext *cmd, GError **error)
         return TRUE;
 
     g_autoptr(json_t) done =
-        cmd_call_with_command_params(cmd, connection, cmd->method->name, error);
-    return done && (configures || cmd_await_and_print_result(cmd, connection, done, error));
+        command_call_with_command_params(cmd, connection, cmd->method->name, error);
+    return done && (configures || command_await_and_print_result(cmd, connection, done, error));
 }
 
 /* Calls the method with the user's options, plus current values for its other parameters. */
 static gboolean call_method_with_merged_settings(const CommandContext *cmd,
                                                  const json_t *present, GError **error)
 {
-    g_autoptr(json_t) params = cmd_params_for_method(cmd, cmd->method);
+    g_autoptr(json_t) params = command_params_for_method(cmd, cmd->method);
     for (const WireParameter *row = cmd->method->parameters; row->name; row++) {
         json_t *value = json_object_get(present, row->name);
         g_autofree char *text = wire_parameter_to_text(row, value);
@@ -84,13 +85,13 @@ static gboolean call_method_with_merged_settings(const CommandContext *cmd,
 
     CommandContext again = *cmd;
     again.params = params;
-    return cmd_run_method(&again, error);
+    return command_run_method(&again, error);
 }
 
-gboolean cmd_modify_object_settings(const CommandContext *cmd, GError **error)
+gboolean command_modify_object_settings(const CommandContext *cmd, GError **error)
 {
     const char *name = wire_get_string(cmd->params, cmd->command->parameters->name, NULL);
-    g_autoptr(json_t) rows = cmd_find_rows_by_name(cmd, name, error);
+    g_autoptr(json_t) rows = command_find_rows_by_name(cmd, name, error);
     if (!rows)
         return FALSE;
     if (json_array_size(rows) == 0)
@@ -99,24 +100,24 @@ gboolean cmd_modify_object_settings(const CommandContext *cmd, GError **error)
     return call_method_with_merged_settings(cmd, json_array_get(rows, 0), error);
 }
 
-gboolean cmd_storage_set(const CommandContext *cmd, GError **error)
+gboolean command_storage_set(const CommandContext *cmd, GError **error)
 {
     StorageSettingsParams params = {.storage = storage_add_params(cmd->params).storage};
     g_autoptr(json_t) present =
-        cmd_send_rpc(cmd, cmd_find_connection(cmd, error), "storage.settings",
-                     storage_settings_params_json(&params), error);
+        command_send_rpc(cmd, command_find_connection(cmd, error), "storage.settings",
+                         storage_settings_params_json(&params), error);
     return present && call_method_with_merged_settings(cmd, present, error);
 }
 
 /* The user names an image as STORAGE:FILE, so look up the volume: its name has a directory. */
-gboolean cmd_image_remove(const CommandContext *cmd, GError **error)
+gboolean command_image_remove(const CommandContext *cmd, GError **error)
 {
-    if (!cmd_confirm_by_typing_name(cmd, error))
+    if (!command_confirm_by_typing_name(cmd, error))
         return FALSE;
 
-    Connection *connection = cmd_find_connection(cmd, error);
+    Connection *connection = command_find_connection(cmd, error);
     g_autoptr(json_t) listed =
-        cmd_send_rpc(cmd, connection, "volume.list", json_object(), error);
+        command_send_rpc(cmd, connection, "volume.list", json_object(), error);
     if (!listed)
         return FALSE;
 
@@ -130,7 +131,7 @@ gboolean cmd_image_remove(const CommandContext *cmd, GError **error)
             params.volume = params.confirm = id;
     }
 
-    g_autoptr(json_t) reply = cmd_send_rpc(cmd, connection, cmd->method->name,
-                                           volume_delete_params_json(&params), error);
-    return cmd_await_and_print_result(cmd, connection, reply, error);
+    g_autoptr(json_t) reply = command_send_rpc(cmd, connection, cmd->method->name,
+                                               volume_delete_params_json(&params), error);
+    return command_await_and_print_result(cmd, connection, reply, error);
 }

@@ -129,7 +129,7 @@ static void add_rows(const CommandContext *cmd, guint index, json_t *rows, json_
     /* Without an answer no storage counts as shared, which hides no row. */
     g_autoptr(json_t) answer = NULL;
     if (rule->shared_key)
-        answer = cmd_call_node(cmd, index, "storage.list", json_object(), NULL);
+        answer = command_call_node(cmd, index, "storage.list", json_object(), NULL);
     const json_t *storages = json_object_get(answer, "storages");
     const guint cluster = find_first_of_cluster(cmd, index);
 
@@ -163,21 +163,21 @@ static void print_list_notices(const CommandContext *cmd, const json_t *result,
     else if (json_object_get(cmd->params, "of") || json_object_get(cmd->params, "storage"))
         filter = "such ";
 
-    if (!json_array_size(rows) && cmd_is_human_output(cmd))
-        cmd_print_notice("%s has no %s%s%s%s", node, filter, cmd->command->key,
-                         *hint ? "; " : "", hint);
+    if (!json_array_size(rows) && command_is_human_output(cmd))
+        command_print_notice("%s has no %s%s%s%s", node, filter, cmd->command->key,
+                             *hint ? "; " : "", hint);
     JSON_MEMBERS (storage, reason, list.silent) {
         g_autofree char *cause = output_format_cell(NULL, reason);
-        if (cmd_is_human_output(cmd))
-            cmd_print_warning("%s could not list storage %s: %s", node, storage, cause);
+        if (command_is_human_output(cmd))
+            command_print_warning("%s could not list storage %s: %s", node, storage, cause);
     }
 }
 
 /* Queries every node, reporting failures and continuing. Some nodes may lack a storage. */
-json_t *cmd_query_all_nodes(const CommandContext *cmd)
+json_t *command_query_all_nodes(const CommandContext *cmd)
 {
-    const gboolean same = cmd->command->run == cmd_list_rows_from_given_nodes ||
-                          cmd->command->run == cmd_pool_list;
+    const gboolean same = cmd->command->run == command_list_rows_from_given_nodes ||
+                          cmd->command->run == command_pool_list;
     gboolean answered = FALSE;
     json_t *all = json_array();
     g_autoptr(json_t) seen = json_object();
@@ -187,8 +187,8 @@ json_t *cmd_query_all_nodes(const CommandContext *cmd)
         if (same && !node->error && find_first_of_cluster(cmd, i) != i)
             continue;
         g_autoptr(GError) error = NULL;
-        g_autoptr(json_t) result = cmd_call_node(
-            cmd, i, cmd->method->name, cmd_params_for_method(cmd, cmd->method), &error);
+        g_autoptr(json_t) result = command_call_node(
+            cmd, i, cmd->method->name, command_params_for_method(cmd, cmd->method), &error);
         if (error && !node->error && client_node_count(cmd->client) > 1 &&
             wire_error_code(error) != WIRE_ERROR_UNREACHABLE)
             g_prefix_error(&error, "%s: ", connection_name(node->connection));
@@ -196,21 +196,21 @@ json_t *cmd_query_all_nodes(const CommandContext *cmd)
             g_strcmp0(wire_error_get_field_name(error), "storage") == 0)
             g_ptr_array_add(lacking, g_steal_pointer(&error));
         else if (error)
-            *cmd->status = cmd_report_error(error);
+            *cmd->status = command_report_error(error);
         else if (cmd->command->key)
             add_rows(cmd, i, json_object_get(result, cmd->command->key), all, seen);
         else
             json_array_append(all, result);
 
-        if (result && cmd->command->run == cmd_list_from_all_members)
+        if (result && cmd->command->run == command_list_from_all_members)
             print_list_notices(cmd, result, connection_name(node->connection));
         JSON_EACH (warning, cmd->command->key ? result_notes(result).warnings.items : NULL)
             if (json_is_string(warning))
-                cmd_print_notice("warning: %s", json_string_value(warning));
+                command_print_notice("warning: %s", json_string_value(warning));
         answered |= result != NULL;
     }
     for (guint i = 0; !answered && i < lacking->len; i++)
-        *cmd->status = cmd_report_error(lacking->pdata[i]);
+        *cmd->status = command_report_error(lacking->pdata[i]);
     return all;
 }
 
@@ -218,7 +218,7 @@ json_t *cmd_query_all_nodes(const CommandContext *cmd)
 static void request_only_displayed_fields(const CommandContext *cmd)
 {
     GuestListParams params = guest_list_params(cmd->params);
-    if (!wire_parameter_find(cmd->method, "rows") || !cmd_is_human_output(cmd) ||
+    if (!wire_parameter_find(cmd->method, "rows") || !command_is_human_output(cmd) ||
         !client_supports_protocol_minor(
             cmd->client, WIRE_PROTOCOL_MINOR)) /* older agents reject unknown columns */
         return;
@@ -235,30 +235,30 @@ static void request_only_displayed_fields(const CommandContext *cmd)
     (void)json_object_update_new(cmd->params, guest_list_params_json(&params));
 }
 
-gboolean cmd_list(const CommandContext *cmd, GError **error)
+gboolean command_list(const CommandContext *cmd, GError **error)
 {
     const WireParameter *guest = wire_parameter_find(cmd->method, "guest");
     if (guest && guest->required) {
-        g_autoptr(json_t) result = cmd_call_method(cmd, NULL, error);
-        return result && cmd_print_result(cmd, json_object_get(result, cmd->command->key));
+        g_autoptr(json_t) result = command_call_method(cmd, NULL, error);
+        return result && command_print_result(cmd, json_object_get(result, cmd->command->key));
     }
     return client_connect_other_nodes(cmd->client, error) &&
-           cmd_list_rows_from_given_nodes(cmd, error);
+           command_list_rows_from_given_nodes(cmd, error);
 }
 
-gboolean cmd_guest_history(const CommandContext *cmd, GError **error)
+gboolean command_guest_history(const CommandContext *cmd, GError **error)
 {
-    g_autoptr(json_t) reply = cmd_call_method(cmd, NULL, error);
+    g_autoptr(json_t) reply = command_call_method(cmd, NULL, error);
     if (!reply)
         return FALSE;
 
     const GuestHistoryResult result = guest_history_result(reply);
     STRINGS_EACH (gap, result.gaps)
-        cmd_print_notice("warning: %s", gap);
-    return cmd_print_result(cmd, result.history);
+        command_print_notice("warning: %s", gap);
+    return command_print_result(cmd, result.history);
 }
 
-gboolean cmd_list_rows_from_given_nodes(const CommandContext *cmd, GError **error)
+gboolean command_list_rows_from_given_nodes(const CommandContext *cmd, GError **error)
 {
     GroupArguments groups = group_arguments(cmd->params);
     gboolean filters = cmd->command->object == OBJECT_GUEST &&
@@ -270,12 +270,12 @@ gboolean cmd_list_rows_from_given_nodes(const CommandContext *cmd, GError **erro
 
     if (!filters) /* must follow connecting, since it needs every node's protocol version */
         request_only_displayed_fields(cmd);
-    g_autoptr(json_t) rows = cmd_query_all_nodes(cmd);
+    g_autoptr(json_t) rows = command_query_all_nodes(cmd);
     for (size_t i = json_array_size(rows); filters && i-- > 0;)
         if (!guests_match_filter(cmd, json_array_get(rows, i)))
             json_array_remove(rows, i);
 
-    return (json_array_size(rows) == 0 && *cmd->status != 0) || cmd_print_result(cmd, rows);
+    return (json_array_size(rows) == 0 && *cmd->status != 0) || command_print_result(cmd, rows);
 }
 
 static void mark_backups_of_earlier_guests(json_t *rows)
@@ -286,19 +286,19 @@ static void mark_backups_of_earlier_guests(json_t *rows)
                                 json_sprintf("%s (earlier guest)", backup.name));
 }
 
-gboolean cmd_list_from_all_members(const CommandContext *cmd, GError **error)
+gboolean command_list_from_all_members(const CommandContext *cmd, GError **error)
 {
     if (!client_connect_other_nodes(cmd->client, error))
         return FALSE;
-    g_autoptr(json_t) rows = cmd_query_all_nodes(cmd);
-    if (cmd_is_human_output(cmd) && isatty(STDOUT_FILENO))
+    g_autoptr(json_t) rows = command_query_all_nodes(cmd);
+    if (command_is_human_output(cmd) && isatty(STDOUT_FILENO))
         mark_backups_of_earlier_guests(rows);
 
-    gboolean is_told = *cmd->status != 0 || cmd_is_human_output(cmd);
-    return (json_array_size(rows) == 0 && is_told) || cmd_print_result(cmd, rows);
+    gboolean is_told = *cmd->status != 0 || command_is_human_output(cmd);
+    return (json_array_size(rows) == 0 && is_told) || command_print_result(cmd, rows);
 }
 
-json_t *cmd_find_rows_by_name(const CommandContext *cmd, const char *name, GError **error)
+json_t *command_find_rows_by_name(const CommandContext *cmd, const char *name, GError **error)
 {
     g_autoptr(json_t) none = json_object(), found = json_array();
     g_autoptr(GPtrArray) names = g_ptr_array_new_with_free_func(g_free);
@@ -308,13 +308,13 @@ json_t *cmd_find_rows_by_name(const CommandContext *cmd, const char *name, GErro
                            .options = &options, .params = none, .status = cmd->status};
     list.method = command_find_rpc_method(list.command);
 
-    if (list.command->run == cmd_list_from_all_members &&
+    if (list.command->run == command_list_from_all_members &&
         !client_connect_other_nodes(cmd->client, error))
         return NULL;
-    g_autoptr(json_t) rows = cmd_query_all_nodes(&list);
+    g_autoptr(json_t) rows = command_query_all_nodes(&list);
     JSON_EACH (row, rows) {
         const char *first = wire_get_string(row, list.command->columns->key, "");
-        if (cmd_id_or_name_matches(row, name) || g_str_equal(first, name))
+        if (command_id_or_name_matches(row, name) || g_str_equal(first, name))
             json_array_append(found, row);
         g_ptr_array_add(names, g_strdup(wire_get_string(row, "name", first)));
     }
@@ -324,32 +324,32 @@ json_t *cmd_find_rows_by_name(const CommandContext *cmd, const char *name, GErro
     wire_error_set(error, WIRE_ERROR_NOT_FOUND,
                    "'%s' is not among the %s that gantry %s ls lists", name, list.command->key,
                    cmd->command->noun);
-    cli_add_did_you_mean_hint(error, match_nearest_spelling(name, names));
+    command_add_did_you_mean_hint(error, match_nearest_spelling(name, names));
     return NULL;
 }
 
 static gboolean print_each_json_object(const CommandContext *cmd, const json_t *objects)
 {
     JSON_EACH (object, objects) {
-        cmd_print_text(cmd, EACH_INDEX(object) ? "\n" : "");
-        cmd_print_result(cmd, object);
+        command_print_text(cmd, EACH_INDEX(object) ? "\n" : "");
+        command_print_result(cmd, object);
     }
     return TRUE;
 }
 
-gboolean cmd_show_listed_item(const CommandContext *cmd, GError **error)
+gboolean command_show_listed_item(const CommandContext *cmd, GError **error)
 {
     g_autoptr(json_t) rows =
-        cmd_find_rows_by_name(cmd, named_arguments(cmd->params).name, error);
+        command_find_rows_by_name(cmd, named_arguments(cmd->params).name, error);
     if (json_array_size(rows) == 0)
         return rows != NULL;
-    if (!cmd_is_human_output(cmd))
-        return cmd_print_result(cmd,
-                                json_array_size(rows) == 1 ? json_array_get(rows, 0) : rows);
+    if (!command_is_human_output(cmd))
+        return command_print_result(cmd, json_array_size(rows) == 1 ? json_array_get(rows, 0)
+                                                                    : rows);
     return print_each_json_object(cmd, rows);
 }
 
-gboolean cmd_show(const CommandContext *cmd, GError **error)
+gboolean command_show(const CommandContext *cmd, GError **error)
 {
     const WireParameter *first = cmd->command->parameters;
     gboolean located = first->name &&
@@ -357,22 +357,22 @@ gboolean cmd_show(const CommandContext *cmd, GError **error)
                        first->names != WIRE_NAMES_NODE;
     if (client_node_count(cmd->client) > 1 && !located) {
         /* node show prints several nodes one after another */
-        g_autoptr(json_t) all = cmd_query_all_nodes(cmd);
-        return cmd_is_human_output(cmd) ? print_each_json_object(cmd, all)
-                                        : cmd_print_result(cmd, all);
+        g_autoptr(json_t) all = command_query_all_nodes(cmd);
+        return command_is_human_output(cmd) ? print_each_json_object(cmd, all)
+                                            : command_print_result(cmd, all);
     }
 
-    g_autoptr(json_t) result = cmd_call_method(cmd, NULL, error);
+    g_autoptr(json_t) result = command_call_method(cmd, NULL, error);
     if (!result)
         return FALSE;
     if (cmd->method->waits && task_state_of(result) != TASK_DONE)
         *cmd->status = 1;
-    return cmd_print_result(cmd, result);
+    return command_print_result(cmd, result);
 }
 
-gboolean cmd_image_list_stored(const CommandContext *cmd, GError **error)
+gboolean command_image_list_stored(const CommandContext *cmd, GError **error)
 {
-    g_autoptr(json_t) media = cmd_call_method(cmd, NULL, error), rows = json_array();
+    g_autoptr(json_t) media = command_call_method(cmd, NULL, error), rows = json_array();
     JSON_MEMBERS (use, names, media) {
         /* Skip names without a storage, which are downloadable images. */
         STRINGS_EACH (name, wire_strings_from_json(names))
@@ -380,17 +380,17 @@ gboolean cmd_image_list_stored(const CommandContext *cmd, GError **error)
                 json_array_append_new(rows,
                                       json_pack("{s:s,s:s}", "volume", name, "option", use));
     }
-    return media && cmd_print_result(cmd, rows);
+    return media && command_print_result(cmd, rows);
 }
 
 /* Prints a text or a list of lines as is; in JSON or YAML format, prints the whole result. */
-gboolean cmd_call_and_print_text(const CommandContext *cmd, GError **error)
+gboolean command_call_and_print_text(const CommandContext *cmd, GError **error)
 {
-    g_autoptr(json_t) result = cmd_call_method(cmd, NULL, error);
+    g_autoptr(json_t) result = command_call_method(cmd, NULL, error);
     if (!result)
         return FALSE;
-    if (!cmd_is_human_output(cmd))
-        return cmd_print_result(cmd, result);
+    if (!command_is_human_output(cmd))
+        return command_print_result(cmd, result);
 
     const json_t *value = json_object_get(result, cmd->command->key);
     g_autofree char *object = json_is_object(value) ? json_dumps(value, JSON_INDENT(2)) : NULL;
@@ -401,11 +401,11 @@ gboolean cmd_call_and_print_text(const CommandContext *cmd, GError **error)
     }
     if (text->len && text->str[text->len - 1] != '\n')
         g_string_append_c(text, '\n');
-    return cmd_print_text(cmd, text->str);
+    return command_print_text(cmd, text->str);
 }
 
 /* Prints the merged audit logs of all nodes that reply. Fails if none does. */
-gboolean cmd_audit(const CommandContext *cmd, GError **error)
+gboolean command_audit(const CommandContext *cmd, GError **error)
 {
     if (!client_connect_other_nodes(cmd->client, error))
         return FALSE;
@@ -416,8 +416,8 @@ gboolean cmd_audit(const CommandContext *cmd, GError **error)
     for (guint i = 0; i < client_node_count(cmd->client); i++) {
         const ClientNode *node = client_node_at(cmd->client, i);
         GError *failure = NULL;
-        g_autoptr(json_t) result = cmd_call_node(
-            cmd, i, cmd->method->name, cmd_params_for_method(cmd, cmd->method), &failure);
+        g_autoptr(json_t) result = command_call_node(
+            cmd, i, cmd->method->name, command_params_for_method(cmd, cmd->method), &failure);
         if (result)
             json_object_set(logs, connection_peer(node->connection)->node,
                             json_object_get(result, cmd->command->key));
@@ -430,23 +430,23 @@ gboolean cmd_audit(const CommandContext *cmd, GError **error)
         return FALSE;
     }
     PTR_EACH (const GError, failure, failures)
-        cmd_print_notice(
+        command_print_notice(
             "gantry: %s; for that node, only entries in the cluster store are listed",
             failure->message);
 
     const AuditListParams params = audit_list_params(cmd->params);
     g_autoptr(json_t) entries =
         audit_logs_merge(logs, (size_t)WIRE_OR(params, limit, AUDIT_ENTRIES_DEFAULT));
-    return cmd_print_result(cmd, entries);
+    return command_print_result(cmd, entries);
 }
 
 static json_t *call_for_metrics(const char *method, json_t *params, gconstpointer cmd,
                                 GError **error)
 {
-    return cmd_call_node(cmd, 0, method, params, error);
+    return command_call_node(cmd, 0, method, params, error);
 }
 
-gboolean cmd_node_metrics(const CommandContext *cmd, GError **error)
+gboolean command_node_metrics(const CommandContext *cmd, GError **error)
 {
     if (client_node_count(cmd->client) > 1)
         return wire_fail(error, WIRE_ERROR_PARAMS,
@@ -455,20 +455,20 @@ gboolean cmd_node_metrics(const CommandContext *cmd, GError **error)
     g_autofree char *text = prometheus_collect(call_for_metrics, cmd, error);
     if (!text)
         return FALSE;
-    if (cmd_is_human_output(cmd))
-        return cmd_print_text(cmd, text);
+    if (command_is_human_output(cmd))
+        return command_print_text(cmd, text);
 
     g_autoptr(json_t) result = json_pack("{s:s}", "metrics", text);
-    return cmd_print_result(cmd, result);
+    return command_print_result(cmd, result);
 }
 
-gboolean cmd_whoami(const CommandContext *cmd, GError **error)
+gboolean command_whoami(const CommandContext *cmd, GError **error)
 {
     g_autoptr(json_t) rows = json_array();
     for (guint i = 0; i < client_node_count(cmd->client); i++) {
         const ClientNode *node = client_node_at(cmd->client, i);
         if (node->error) {
-            *cmd->status = cmd_report_error(node->error);
+            *cmd->status = command_report_error(node->error);
             continue;
         }
 
@@ -479,10 +479,10 @@ gboolean cmd_whoami(const CommandContext *cmd, GError **error)
                                               peer->agent, "protocol", protocol, "pool_role",
                                               peer->pool_role));
     }
-    return json_array_size(rows) == 0 || cmd_print_result(cmd, rows);
+    return json_array_size(rows) == 0 || command_print_result(cmd, rows);
 }
 
-gboolean cmd_api(const CommandContext *cmd, GError **error)
+gboolean command_api(const CommandContext *cmd, GError **error)
 {
     /* Accept any name: the agent may have methods that this program does not know. */
     ApiArguments given = api_arguments(cmd->params);
@@ -493,12 +493,12 @@ gboolean cmd_api(const CommandContext *cmd, GError **error)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "params",
                                "the parameters must be a JSON object: %s", cause->message);
 
-    Connection *connection = cmd_find_connection(cmd, error);
+    Connection *connection = command_find_connection(cmd, error);
     g_autoptr(json_t) result =
         client_call(cmd->client, connection, given.method, json_incref(params), 0, error);
     if (!result)
         return FALSE;
     g_autofree char *text = cmd->options->format == OUTPUT_YAML ? output_format_yaml(result)
                                                                 : output_format_json(result);
-    return cmd_print_text(cmd, text);
+    return command_print_text(cmd, text);
 }

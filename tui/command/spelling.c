@@ -85,7 +85,7 @@ static char *canonical_verb(const char *verb)
     return g_steal_pointer(&form);
 }
 
-gboolean cli_verbs_are_synonyms(const char *verb, const char *other)
+gboolean command_verbs_are_synonyms(const char *verb, const char *other)
 {
     g_autofree char *form = canonical_verb(verb), *other_form = canonical_verb(other);
     return g_str_equal(form, other_form);
@@ -99,12 +99,12 @@ static const Command *first_command_for_noun(const char *noun)
     return command;
 }
 
-gboolean cli_is_command_noun(const char *word)
+gboolean command_is_command_noun(const char *word)
 {
     return first_command_for_noun(word)->noun != NULL;
 }
 
-const Command *cli_find_command_or_alias(const char *noun, const char *verb)
+const Command *command_find_command_or_alias(const char *noun, const char *verb)
 {
     const Command *first = first_command_for_noun(noun), *found = command_find(noun, verb);
     if (found || !verb || !first->noun)
@@ -117,15 +117,15 @@ const Command *cli_find_command_or_alias(const char *noun, const char *verb)
             return command_find(first->type ? noun : aliases[i].its_noun, aliases[i].its_verb);
 
     for (const Command *command = first; g_strcmp0(command->noun, noun) == 0; command++)
-        if (cli_verbs_are_synonyms(command->verb, verb))
+        if (command_verbs_are_synonyms(command->verb, verb))
             return command;
     return NULL;
 }
 
-const Command *cli_find_command_for_argv(char *const *words)
+const Command *command_find_command_for_argv(char *const *words)
 {
-    const Command *command = cli_find_command_or_alias(words[0], words[1]);
-    const Command *list = cli_find_command_or_alias(words[0], "ls");
+    const Command *command = command_find_command_or_alias(words[0], words[1]);
+    const Command *list = command_find_command_or_alias(words[0], "ls");
     if (!command || !list || g_strcmp0(words[1], "status") != 0)
         return command;
 
@@ -139,7 +139,7 @@ const Command *cli_find_command_for_argv(char *const *words)
     return command;
 }
 
-gboolean cli_add_did_you_mean_hint(GError **error, const char *suggestion)
+gboolean command_add_did_you_mean_hint(GError **error, const char *suggestion)
 {
     if (suggestion && error && *error)
         text_set_printf(&(*error)->message, "%s. Did you mean %s?", (*error)->message,
@@ -172,26 +172,26 @@ static GPtrArray *list_subcommand_names(const char *noun)
 static const Command *guess_mistyped_subcommand(const char *noun, const char *word)
 {
     g_autoptr(GPtrArray) verbs = list_subcommand_names(noun);
-    if (!word || cli_find_command_or_alias(noun, word))
-        return cli_find_command_or_alias(noun, word);
+    if (!word || command_find_command_or_alias(noun, word))
+        return command_find_command_or_alias(noun, word);
 
     for (size_t i = 0; i < G_N_ELEMENTS(synonyms); i++) {
         g_auto(GStrv) words = g_strsplit(synonyms[i], "|", -1);
-        for (char **synonym = words; *synonym && cli_find_command_or_alias(noun, *synonym);
+        for (char **synonym = words; *synonym && command_find_command_or_alias(noun, *synonym);
              synonym++)
             g_ptr_array_add(verbs, g_strdup(*synonym));
     }
-    return cli_find_command_or_alias(noun, match_nearest_spelling(word, verbs));
+    return command_find_command_or_alias(noun, match_nearest_spelling(word, verbs));
 }
 
 /* Detects a node name without -H: "node1 guest ls". */
 static gboolean argv_starts_with_bare_hostname(char *const *words)
 {
-    return words[1] && words[2] && !cli_is_command_noun(words[0]) &&
-           cli_find_command_or_alias(words[1], words[2]);
+    return words[1] && words[2] && !command_is_command_noun(words[0]) &&
+           command_find_command_or_alias(words[1], words[2]);
 }
 
-gboolean cli_argv_looks_like_command(char *const *words)
+gboolean command_argv_looks_mistyped(char *const *words)
 {
     static const char verbs[] =
         "ls|list|show|add|create|set|rm|remove|delete|start|stop|shutdown|reboot|"
@@ -212,18 +212,18 @@ static const Command *guess_command(const char *word, const char *next)
 {
     const char *noun = guess_command_noun(word);
     g_autofree char *joined = g_strjoin("-", word, next, NULL);
-    const Command *meant = noun && next ? cli_find_command_or_alias(noun, next) : NULL;
+    const Command *meant = noun && next ? command_find_command_or_alias(noun, next) : NULL;
     if (!meant)
-        meant = cli_find_command_or_alias("guest", joined);
+        meant = command_find_command_or_alias("guest", joined);
     return meant ? meant
-                 : cli_find_command_or_alias(next && cli_is_command_noun(next) ? next : "guest",
-                                             word);
+                 : command_find_command_or_alias(
+                       next && command_is_command_noun(next) ? next : "guest", word);
 }
 
-char *cli_explain_unknown_command(char *const *words)
+char *command_explain_unknown_command(char *const *words)
 {
     const char *verb = words[1];
-    gboolean known = cli_is_command_noun(words[0]);
+    gboolean known = command_is_command_noun(words[0]);
     g_autofree char *mistake = known ? g_strdup_printf("%s has no verb '%s'", words[0], verb)
                                      : g_strdup_printf("there is no command '%s'", words[0]);
     if (argv_starts_with_bare_hostname(words))
@@ -235,11 +235,11 @@ char *cli_explain_unknown_command(char *const *words)
     if (!meant && noun)
         meant = guess_mistyped_subcommand(noun, verb);
     if (!meant && known && first_command_for_noun(noun)->type)
-        meant = cli_find_command_or_alias("guest", verb);
+        meant = command_find_command_or_alias("guest", verb);
     if (!meant && known)
         meant = command_find("guest", noun); /* "snapshot web before" */
 
-    const gboolean has_noun = noun || (verb && cli_is_command_noun(verb));
+    const gboolean has_noun = noun || (verb && command_is_command_noun(verb));
     if (meant && !has_noun && g_str_equal(meant->noun, "guest") &&
         list_contains("reboot|shutdown", meant->verb))
         return g_strdup_printf("%s. Did you mean guest %s or node %s?", mistake, meant->verb,

@@ -7,19 +7,19 @@
 /* The verbs that all nouns share, ended by NULL: ls, show, add, set, rm. */
 extern const char *const spelling_common_verbs[];
 
-gboolean cli_is_command_noun(const char *word);
-gboolean cli_verbs_are_synonyms(const char *verb, const char *other);
+gboolean command_is_command_noun(const char *word);
+gboolean command_verbs_are_synonyms(const char *verb, const char *other);
 /* The command for that verb or a synonym of it; it may be another noun's. verb may be NULL. */
-const Command *cli_find_command_or_alias(const char *noun, const char *verb);
-/* Like cli_find_command_or_alias(), for a whole command line. "NOUN status" without its
+const Command *command_find_command_or_alias(const char *noun, const char *verb);
+/* Like command_find_command_or_alias(), for a whole command line. "NOUN status" without its
  * required operand resolves to "NOUN ls". */
-const Command *cli_find_command_for_argv(char *const *words);
+const Command *command_find_command_for_argv(char *const *words);
 
 /* Whether words that begin with no noun are a mistyped command rather than node names. */
-gboolean cli_argv_looks_like_command(char *const *words);
+gboolean command_argv_looks_mistyped(char *const *words);
 /* Returns one line that explains why the arguments are not a command, with a suggestion. The
  * caller frees it. */
-char *cli_explain_unknown_command(char *const *words);
+char *command_explain_unknown_command(char *const *words);
 
 /* Appends a "Did you mean" question to the error, unless suggestion is NULL. Returns FALSE. */
-gboolean cli_add_did_you_mean_hint(GError **error, const char *suggestion);
+gboolean command_add_did_you_mean_hint(GError **error, const char *suggestion);

@@ -15,8 +15,8 @@
 /* STEP_DEADLINE is long because generating certificates is slow on a busy machine. */
 enum { STEP_DEADLINE = 300000 /* ms */, DEFAULT_WIDTH = 80, MAX_WIDTH = 100 /* columns */ };
 
-json_t *cli_call_rpc(const CommandContext *cmd, Connection *connection, const char *method,
-                     json_t *params, GError **error)
+json_t *command_call_rpc(const CommandContext *cmd, Connection *connection, const char *method,
+                         json_t *params, GError **error)
 {
     json_t *result = client_call(cmd->client, connection, method, params, STEP_DEADLINE, error);
     if (!result && connection)
@@ -24,39 +24,39 @@ json_t *cli_call_rpc(const CommandContext *cmd, Connection *connection, const ch
     return result;
 }
 
-json_t *cli_await_task(const CommandContext *cmd, Connection *connection, const char *task,
-                       const char *subject, GError **error)
+json_t *command_await_task(const CommandContext *cmd, Connection *connection, const char *task,
+                           const char *subject, GError **error)
 {
-    g_autoptr(json_t) ended = cmd_wait_task(cmd, connection, task, error);
+    g_autoptr(json_t) ended = command_wait_task(cmd, connection, task, error);
     if (!ended || task_state_of(ended) == TASK_DONE)
         return g_steal_pointer(&ended);
     return wire_fail_remedy_null(error, remedy_copy_from(ended), WIRE_ERROR_FAILED, NULL,
                                  "%s%s%s", subject ? subject : "", subject ? ": " : "",
-                                 cmd_get_error_text_of_task(ended));
+                                 command_get_error_text_of_task(ended));
 }
 
-gboolean cli_await_node_task(const CommandContext *cmd, Connection *connection,
-                             const char *task, GError **error)
+gboolean command_await_node_task(const CommandContext *cmd, Connection *connection,
+                                 const char *task, GError **error)
 {
     g_autoptr(json_t) ended =
-        cli_await_task(cmd, connection, task, connection_name(connection), error);
+        command_await_task(cmd, connection, task, connection_name(connection), error);
     return ended != NULL;
 }
 
-gboolean cli_run_task(const CommandContext *cmd, Connection *connection, const char *method,
-                      json_t *params, GError **error)
+gboolean command_run_task(const CommandContext *cmd, Connection *connection, const char *method,
+                          json_t *params, GError **error)
 {
-    g_autoptr(json_t) reply = cli_call_rpc(cmd, connection, method, params, error);
-    return reply && cli_await_node_task(cmd, connection, task_reply(reply).task, error);
+    g_autoptr(json_t) reply = command_call_rpc(cmd, connection, method, params, error);
+    return reply && command_await_node_task(cmd, connection, task_reply(reply).task, error);
 }
 
-void cli_print_text(const CommandContext *cmd, const char *format, ...)
+void command_print_prose(const CommandContext *cmd, const char *format, ...)
 {
     if (cmd->quiet)
         return;
 
     g_autofree char *text = TEXT_FROM_ARGUMENTS(format);
-    FILE *out = cmd_is_human_output(cmd) ? stdout : stderr;
+    FILE *out = command_is_human_output(cmd) ? stdout : stderr;
     int columns = output_terminal_width(fileno(out), DEFAULT_WIDTH);
     /* A dialog wraps the text itself. */
     int width = prompts_are_shown_in_tui_dialog() ? G_MAXINT16 : MIN(columns, MAX_WIDTH);
@@ -67,18 +67,18 @@ void cli_print_text(const CommandContext *cmd, const char *format, ...)
     (void)fflush(out);
 }
 
-gboolean cli_print_text_or_data(const CommandContext *cmd, json_t *result, const char *format,
-                                ...)
+gboolean command_print_prose_or_data(const CommandContext *cmd, json_t *result,
+                                     const char *format, ...)
 {
     g_autoptr(json_t) stolen = result;
-    if (!cmd_is_human_output(cmd))
-        return cmd_print_result(cmd, stolen);
+    if (!command_is_human_output(cmd))
+        return command_print_result(cmd, stolen);
     g_autofree char *text = TEXT_FROM_ARGUMENTS(format);
-    cli_print_text(cmd, "%s", text);
+    command_print_prose(cmd, "%s", text);
     return TRUE;
 }
 
-gboolean cli_ask_to_continue(const CommandContext *cmd, const char *done, GError **error)
+gboolean command_ask_to_continue(const CommandContext *cmd, const char *done, GError **error)
 {
     if (confirm_arguments(cmd->params).yes)
         return TRUE;
@@ -90,8 +90,8 @@ gboolean cli_ask_to_continue(const CommandContext *cmd, const char *done, GError
                      answer ? "" : ": use --yes to skip the confirmation");
 }
 
-Connection *cli_connect_to_cluster_node(const CommandContext *cmd, const char *name,
-                                        const char *address, GError **error)
+Connection *command_connect_to_cluster_node(const CommandContext *cmd, const char *name,
+                                            const char *address, GError **error)
 {
     for (guint i = 0; i < client_node_count(cmd->client); i++) {
         Connection *connection = client_node_at(cmd->client, i)->connection;
@@ -119,7 +119,8 @@ Connection *cli_connect_to_cluster_node(const CommandContext *cmd, const char *n
         connection_name(node->connection));
 }
 
-gboolean cli_check_all_nodes_online(const json_t *status, const char *reason, GError **error)
+gboolean command_check_all_nodes_online(const json_t *status, const char *reason,
+                                        GError **error)
 {
     WIRE_EACH (member_item, node, cluster_status_result(status).nodes)
         if (!node.member)
@@ -130,17 +131,17 @@ gboolean cli_check_all_nodes_online(const json_t *status, const char *reason, GE
     return TRUE;
 }
 
-GPtrArray *cli_connect_to_all_other_nodes(const CommandContext *cmd, const json_t *status,
-                                          const char *reason, GError **error)
+GPtrArray *command_connect_to_all_other_nodes(const CommandContext *cmd, const json_t *status,
+                                              const char *reason, GError **error)
 {
     g_autoptr(GPtrArray) others = g_ptr_array_new();
-    if (!cli_check_all_nodes_online(status, reason, error))
+    if (!command_check_all_nodes_online(status, reason, error))
         return NULL;
 
     WIRE_EACH (member_item, node, cluster_status_result(status).nodes) {
         if (node.local)
             continue;
-        Connection *connection = cli_connect_to_cluster_node(cmd, node.name, NULL, error);
+        Connection *connection = command_connect_to_cluster_node(cmd, node.name, NULL, error);
         if (!connection)
             return NULL;
         g_ptr_array_add(others, connection);
@@ -159,7 +160,7 @@ static const char *find_queried_node_error(ClusterStatusResult status)
     return NULL;
 }
 
-const json_t *cli_get_node_corosync_addresses(const json_t *status)
+const json_t *command_get_node_corosync_addresses(const json_t *status)
 {
     WIRE_EACH (member_item, node, cluster_status_result(status).nodes)
         if (node.local)
@@ -167,11 +168,12 @@ const json_t *cli_get_node_corosync_addresses(const json_t *status)
     return NULL;
 }
 
-gboolean cli_check_node_is_quorate(Connection *connection, const json_t *status, GError **error)
+gboolean command_check_node_is_quorate(Connection *connection, const json_t *status,
+                                       GError **error)
 {
     const ClusterStatusResult seen = cluster_status_result(status);
     const char *name = connection_name(connection), *problem = find_queried_node_error(seen);
-    if (seen.quorate && json_array_size(cli_get_node_corosync_addresses(status)))
+    if (seen.quorate && json_array_size(command_get_node_corosync_addresses(status)))
         return TRUE;
 
     if (problem)
@@ -192,20 +194,21 @@ gboolean cli_check_node_is_quorate(Connection *connection, const json_t *status,
                      seen.cluster, name, name);
 }
 
-gboolean cli_check_address_reachable(const json_t *status, const char *address,
-                                     const char *field, GError **error)
+gboolean command_check_address_reachable(const json_t *status, const char *address,
+                                         const char *field, GError **error)
 {
     const char *reason =
         wire_get_string(cluster_status_result(status).unreachable_addresses, address, NULL);
     return !reason || wire_fail_field(error, WIRE_ERROR_PARAMS, field, "%s", reason);
 }
 
-json_t *cli_get_quorate_cluster_status(const CommandContext *cmd, Connection **connection,
-                                       GError **error)
+json_t *command_get_quorate_cluster_status(const CommandContext *cmd, Connection **connection,
+                                           GError **error)
 {
-    *connection = cmd_find_connection(cmd, error);
-    g_autoptr(json_t) status = cli_call_rpc(cmd, *connection, "cluster.status", NULL, error);
-    return status && cli_check_node_is_quorate(*connection, status, error)
+    *connection = command_find_connection(cmd, error);
+    g_autoptr(json_t) status =
+        command_call_rpc(cmd, *connection, "cluster.status", NULL, error);
+    return status && command_check_node_is_quorate(*connection, status, error)
                ? g_steal_pointer(&status)
                : NULL;
 }

@@ -70,8 +70,8 @@ static gboolean on_timer(gpointer user)
     RpcClient *rpc = connection_get_rpc_client(progress->connection);
     if (rpc && !progress->polling) {
         progress->polling = TRUE;
-        rpc_call(rpc, "task.show", cmd_build_task_id_params(progress->task), ANSWER_DEADLINE,
-                 on_task_status, progress);
+        rpc_call(rpc, "task.show", command_build_task_id_params(progress->task),
+                 ANSWER_DEADLINE, on_task_status, progress);
     }
     return G_SOURCE_CONTINUE;
 }
@@ -79,17 +79,17 @@ static gboolean on_timer(gpointer user)
 static void print_notices(WireStrings texts, const char *before, const char *after)
 {
     STRINGS_EACH (text, texts)
-        cmd_print_notice("%s%s%s", before, text, after);
+        command_print_notice("%s%s%s", before, text, after);
 }
 
 static void print_warnings(const json_t *result)
 {
     STRINGS_EACH (warning, result_notes(result).warnings)
-        cmd_print_warning("%s", warning);
+        command_print_warning("%s", warning);
 }
 
-json_t *cmd_wait_task(const CommandContext *cmd, Connection *connection, const char *task,
-                      GError **error)
+json_t *command_wait_task(const CommandContext *cmd, Connection *connection, const char *task,
+                          GError **error)
 {
     Progress *progress = g_new0(Progress, 1);
     *progress = (Progress){connection, task};
@@ -97,7 +97,7 @@ json_t *cmd_wait_task(const CommandContext *cmd, Connection *connection, const c
         progress->timer = g_timeout_add(POLL_INTERVAL, on_timer, progress);
 
     json_t *ended = client_call(cmd->client, connection, "task.wait",
-                                cmd_build_task_id_params(task), 0, error);
+                                command_build_task_id_params(task), 0, error);
     g_clear_handle_id(&progress->timer, g_source_remove);
     if (!ended && error && wire_error_code(*error) == WIRE_ERROR_UNREACHABLE)
         text_set_printf(&(*error)->message,
@@ -133,40 +133,40 @@ static gboolean ask_whether_to_keep_waiting(const CommandContext *cmd, Connectio
         return answer && (*answer == 'w' || *answer == 'W');
 
     g_autoptr(GError) failure = NULL;
-    g_autoptr(json_t) done =
-        cmd_send_rpc(cmd, connection, "task.cancel", cmd_build_task_id_params(task), &failure);
+    g_autoptr(json_t) done = command_send_rpc(cmd, connection, "task.cancel",
+                                              command_build_task_id_params(task), &failure);
     if (!done)
-        (void)cmd_report_error(failure);
+        (void)command_report_error(failure);
     return TRUE; /* keep waiting until the cancelled task has finished or rolled back */
 }
 
-void cmd_print_task_result_notes(const json_t *result)
+void command_print_task_result_notes(const json_t *result)
 {
     const ResultNotes notes = result_notes(result);
     WIRE_EACH (removal_file_item, entry, notes.kept)
-        cmd_print_notice("not deleted: %s (%s)", WIRE_OR(entry, path, "?"),
-                         WIRE_OR(entry, why, "it is needed"));
+        command_print_notice("not deleted: %s (%s)", WIRE_OR(entry, path, "?"),
+                             WIRE_OR(entry, why, "it is needed"));
     /* If only a container's definition was deleted, "kept" is its directory, not a list. */
     if (json_is_string(notes.kept) && json_object_get(result, "config"))
-        cmd_print_notice("not deleted: %s, and the container's root file system (only its "
-                         "definition was deleted; the task's log lists what was kept)",
-                         json_string_value(notes.kept));
+        command_print_notice("not deleted: %s, and the container's root file system (only its "
+                             "definition was deleted; the task's log lists what was kept)",
+                             json_string_value(notes.kept));
 
     if (!isatty(STDERR_FILENO)) /* on a terminal, the task's outcome already lists them */
         print_notices(notes.pending, "", " takes effect at the guest's next start");
     print_notices(notes.remarks, "", "");
     if (notes.unrecorded)
-        cmd_print_notice("done, but the task history may have no record of this task: %s",
-                         notes.unrecorded);
+        command_print_notice("done, but the task history may have no record of this task: %s",
+                             notes.unrecorded);
 }
 
-gboolean cmd_follow_task(const CommandContext *cmd, Connection *connection, const char *task,
-                         json_t **ended, GError **error)
+gboolean command_follow_task(const CommandContext *cmd, Connection *connection,
+                             const char *task, json_t **ended, GError **error)
 {
     g_autoptr(json_t) end = NULL;
     while (!end) {
         g_autoptr(GError) failure = NULL;
-        end = cmd_wait_task(cmd, connection, task, &failure);
+        end = command_wait_task(cmd, connection, task, &failure);
         if (!end && wire_error_code(failure) != WIRE_ERROR_CANCELLED)
             return wire_pass(error, &failure);
         if (!end && !ask_whether_to_keep_waiting(cmd, connection, task))
@@ -177,7 +177,7 @@ gboolean cmd_follow_task(const CommandContext *cmd, Connection *connection, cons
     TaskState state = task_state_of(end);
     *ended = json_incref(end);
     if (state == TASK_DONE) {
-        cmd_print_task_result_notes(task_result_of(end));
+        command_print_task_result_notes(task_result_of(end));
         return TRUE;
     }
 
@@ -186,19 +186,19 @@ gboolean cmd_follow_task(const CommandContext *cmd, Connection *connection, cons
                     *wanted = task_text_lowercase_first(title);
     return wire_fail_remedy(error, remedy_copy_from(end), code, NULL, "%s: could not %s: %s",
                             connection_name(connection), wanted,
-                            cmd_get_error_text_of_task(end));
+                            command_get_error_text_of_task(end));
 }
 
-json_t *cmd_await_task_from_reply(const CommandContext *cmd, Connection *connection,
-                                  const json_t *reply, GError **error)
+json_t *command_await_task_from_reply(const CommandContext *cmd, Connection *connection,
+                                      const json_t *reply, GError **error)
 {
     g_autoptr(json_t) ended = NULL;
-    return reply && cmd_follow_task(cmd, connection, task_reply(reply).task, &ended, error)
+    return reply && command_follow_task(cmd, connection, task_reply(reply).task, &ended, error)
                ? g_steal_pointer(&ended)
                : NULL;
 }
 
-const char *cmd_get_error_text_of_task(const json_t *task)
+const char *command_get_error_text_of_task(const json_t *task)
 {
     const TaskItem item = task_item(task);
     return WIRE_OR(item, error, "see gantry task log");
@@ -210,8 +210,8 @@ const char *cmd_get_error_text_of_task(const json_t *task)
  * typing its name. Fails if the deletion would be refused anyway. */
 static gboolean print_removal_plan(const CommandContext *cmd, GError **error)
 {
-    json_t *params = cmd_params_for_method(cmd, wire_method_find("guest.removal"));
-    g_autoptr(json_t) plan = client_call(cmd->client, cmd_find_connection(cmd, error),
+    json_t *params = command_params_for_method(cmd, wire_method_find("guest.removal"));
+    g_autoptr(json_t) plan = client_call(cmd->client, command_find_connection(cmd, error),
                                          "guest.removal", params, REMOVAL_DEADLINE, error);
     if (!plan)
         return FALSE;
@@ -222,18 +222,19 @@ static gboolean print_removal_plan(const CommandContext *cmd, GError **error)
         g_autofree char *size =
             bytes < 0 ? g_strdup("with its contents")
                       : g_format_size_full((guint64)bytes, G_FORMAT_SIZE_IEC_UNITS);
-        cmd_print_notice("goes: %s (%s)", WIRE_OR(entry, path, "?"), WIRE_OR(entry, why, size));
+        command_print_notice("goes: %s (%s)", WIRE_OR(entry, path, "?"),
+                             WIRE_OR(entry, why, size));
     }
-    cmd_print_task_result_notes(plan);
+    command_print_task_result_notes(plan);
 
     const bool unschedules = guest_delete_params(cmd->params).unschedule;
     WIRE_EACH (guest_reference_item, reference, removal.references)
-        cmd_print_notice("%s: %s", unschedules ? "ends" : "stays without --unschedule",
-                         reference.text);
+        command_print_notice("%s: %s", unschedules ? "ends" : "stays without --unschedule",
+                             reference.text);
     return TRUE;
 }
 
-gboolean cmd_confirm_by_typing_name(const CommandContext *cmd, GError **error)
+gboolean command_confirm_by_typing_name(const CommandContext *cmd, GError **error)
 {
     json_t *params = cmd->params;
     const WireParameter *p = wire_parameter_find(cmd->method, "confirm");
@@ -254,8 +255,8 @@ gboolean cmd_confirm_by_typing_name(const CommandContext *cmd, GError **error)
                            p->help);
 }
 
-gboolean cmd_await_and_print_result(const CommandContext *cmd, Connection *connection,
-                                    const json_t *answer, GError **error)
+gboolean command_await_and_print_result(const CommandContext *cmd, Connection *connection,
+                                        const json_t *answer, GError **error)
 {
     const TaskReply reply = task_reply(answer);
     const char *task = WIRE_OR(reply, task, NULL);
@@ -264,43 +265,43 @@ gboolean cmd_await_and_print_result(const CommandContext *cmd, Connection *conne
 
     g_autoptr(json_t) ended = NULL;
     gboolean waits = task && !cmd->no_wait;
-    gboolean ok = !waits || cmd_follow_task(cmd, connection, task, &ended, error);
+    gboolean ok = !waits || command_follow_task(cmd, connection, task, &ended, error);
     print_warnings(answer);
 
     gboolean done = ok && (waits || !task);
     /* Print the outcome only on a terminal: scripts use the exit status instead. */
-    if (done && cmd_is_human_output(cmd) && isatty(STDERR_FILENO)) {
+    if (done && command_is_human_output(cmd) && isatty(STDERR_FILENO)) {
         g_autofree char *own = task_text_format_outcome(
             &(TaskTextFacts){cmd->method->name, NULL, cmd->params, answer});
         const TaskItem item = task_item(ended);
-        cmd_print_notice("%s", WIRE_OR(item, outcome, own));
+        command_print_notice("%s", WIRE_OR(item, outcome, own));
     }
-    if (!cmd_is_human_output(cmd) && (ended || !waits))
-        return cmd_print_result(cmd, waits ? ended : answer) && ok;
+    if (!command_is_human_output(cmd) && (ended || !waits))
+        return command_print_result(cmd, waits ? ended : answer) && ok;
 
     const char *key = done ? cmd->command->creates : NULL;
     const char *created = key ? wire_get_string(task_result_of(ended), key,
                                                 wire_get_string(cmd->params, key, NULL))
                               : NULL;
     if (created || waits)
-        return ok && (!created || cmd_print_line(cmd, "%s", created));
+        return ok && (!created || command_print_line(cmd, "%s", created));
 
     /* Print the id of a task that is still running, or the result's only value, such as a
      * token. */
     void *only =
         json_object_size(answer) == 1 ? json_object_iter((json_t *)(gintptr)answer) : NULL;
     const char *text = task ? task : json_string_value(json_object_iter_value(only));
-    return !text || cmd_print_line(cmd, "%s", text);
+    return !text || command_print_line(cmd, "%s", text);
 }
 
-gboolean cmd_run_method(const CommandContext *cmd, GError **error)
+gboolean command_run_method(const CommandContext *cmd, GError **error)
 {
-    if (!cmd_confirm_by_typing_name(cmd, error))
+    if (!command_confirm_by_typing_name(cmd, error))
         return FALSE;
 
     Connection *connection = NULL;
-    g_autoptr(json_t) answer = cmd_call_method(cmd, &connection, error);
-    return cmd_await_and_print_result(cmd, connection, answer, error);
+    g_autoptr(json_t) answer = command_call_method(cmd, &connection, error);
+    return command_await_and_print_result(cmd, connection, answer, error);
 }
 
 static void print_restore_summary(const CommandContext *cmd, const json_t *plan)
@@ -308,25 +309,25 @@ static void print_restore_summary(const CommandContext *cmd, const json_t *plan)
     const BackupRestoreParams params = backup_restore_params(cmd->params);
     const char *part = params.disks.count ? "the selected disks of " : "";
     if (params.over)
-        (void)cmd_print_line(cmd, "%s%s would be restored over %s%s", part, params.backup,
-                             params.over,
-                             json_array_size(json_object_get(plan, "changes"))
-                                 ? ""
-                                 : "; no hardware setting would change");
+        (void)command_print_line(cmd, "%s%s would be restored over %s%s", part, params.backup,
+                                 params.over,
+                                 json_array_size(json_object_get(plan, "changes"))
+                                     ? ""
+                                     : "; no hardware setting would change");
     else
-        (void)cmd_print_line(cmd, "%s%s would be restored as %s%s", part, params.backup,
-                             params.name ? "the new guest " : "a new guest",
-                             params.name ? params.name : "");
+        (void)command_print_line(cmd, "%s%s would be restored as %s%s", part, params.backup,
+                                 params.name ? "the new guest " : "a new guest",
+                                 params.name ? params.name : "");
 }
 
-gboolean cmd_run_method_or_print_plan(const CommandContext *cmd, GError **error)
+gboolean command_run_method_or_print_plan(const CommandContext *cmd, GError **error)
 {
     if (!plan_arguments(cmd->params).plan)
-        return cmd_run_method(cmd, error);
+        return command_run_method(cmd, error);
 
     g_autofree char *method = g_strconcat(cmd->method->name, "_plan", NULL);
-    Connection *connection = cmd_find_connection(cmd, error);
-    g_autoptr(json_t) answer = cmd_call_with_command_params(cmd, connection, method, error);
+    Connection *connection = command_find_connection(cmd, error);
+    g_autoptr(json_t) answer = command_call_with_command_params(cmd, connection, method, error);
     if (!answer)
         return FALSE;
 
@@ -334,53 +335,53 @@ gboolean cmd_run_method_or_print_plan(const CommandContext *cmd, GError **error)
     const json_t *plan = answer;
     g_autoptr(json_t) ended = NULL;
     if (reply.given.task) {
-        ended = cli_await_task(cmd, connection, reply.task, NULL, error);
+        ended = command_await_task(cmd, connection, reply.task, NULL, error);
         if (!ended)
             return FALSE;
         plan = task_result_of(ended);
     }
-    if (!cmd_is_human_output(cmd))
-        return cmd_print_result(cmd, plan);
+    if (!command_is_human_output(cmd))
+        return command_print_result(cmd, plan);
 
     if (backup_restore_params(cmd->params).backup)
         print_restore_summary(cmd, plan);
     JSON_EACH (remark, result_notes(plan).remarks.items)
-        (void)cmd_print_line(cmd, "%s", json_string_value(remark));
+        (void)command_print_line(cmd, "%s", json_string_value(remark));
     JSON_EACH (name, json_object_get(plan, "discards"))
-        (void)cmd_print_line(cmd, "the newer snapshot %s must be deleted (--discard-newer)",
-                             json_string_value(name));
+        (void)command_print_line(cmd, "the newer snapshot %s must be deleted (--discard-newer)",
+                                 json_string_value(name));
     /* A task's warnings were already printed when it ended. */
     JSON_EACH (warning, result_notes(answer).warnings.items) {
-        cmd_begin_warning(cmd);
-        (void)cmd_print_line(cmd, "Warning: %s", json_string_value(warning));
+        command_begin_warning(cmd);
+        (void)command_print_line(cmd, "Warning: %s", json_string_value(warning));
     }
 
-    return cmd_print_line(cmd, "This is the plan: nothing was changed.");
+    return command_print_line(cmd, "This is the plan: nothing was changed.");
 }
 
-gboolean cmd_guest_delete(const CommandContext *cmd, GError **error)
+gboolean command_guest_delete(const CommandContext *cmd, GError **error)
 {
     gboolean asks = !guest_delete_params(cmd->params).confirm && isatty(STDIN_FILENO);
-    return (!asks || print_removal_plan(cmd, error)) && cmd_run_method(cmd, error);
+    return (!asks || print_removal_plan(cmd, error)) && command_run_method(cmd, error);
 }
 
 /* ---- logs ---- */
 
-gboolean cmd_log(const CommandContext *cmd, GError **error)
+gboolean command_log(const CommandContext *cmd, GError **error)
 {
-    Connection *connection = cmd_find_connection(cmd, error);
+    Connection *connection = command_find_connection(cmd, error);
     gboolean follow = log_arguments(cmd->params).follow;
     TaskLogParams params = task_log_params(cmd->params);
 
     for (;;) {
         g_autoptr(json_t) piece =
-            cmd_send_rpc(cmd, connection, "task.log", task_log_params_json(&params), error);
+            command_send_rpc(cmd, connection, "task.log", task_log_params_json(&params), error);
         if (!piece)
             return FALSE;
 
         const TaskLogResult log = task_log_result(piece);
-        if (!cmd_is_human_output(cmd) && !follow)
-            return cmd_print_result(cmd, piece);
+        if (!command_is_human_output(cmd) && !follow)
+            return command_print_result(cmd, piece);
         if (!output_print(log.text)) {
             *cmd->status = 1;
             return TRUE;
@@ -399,11 +400,11 @@ gboolean cmd_log(const CommandContext *cmd, GError **error)
 /* Prints one line, also as JSON, so that a program can read the events as they arrive. */
 static void print_event(const CommandContext *cmd, const json_t *event)
 {
-    g_autofree char *line = cmd_is_human_output(cmd)
+    g_autofree char *line = command_is_human_output(cmd)
                                 ? output_format_row_as_line(cmd->command->columns, event)
                                 : json_dumps(event, WIRE_DUMP);
     g_autofree char *text = g_strconcat(line ? line : "{}", "\n", NULL);
-    (void)cmd_print_text(cmd, text);
+    (void)command_print_text(cmd, text);
 }
 
 typedef struct {
@@ -426,7 +427,7 @@ static void on_notification(Connection *connection, const char *method, const js
         g_hash_table_add(watching->ready, connection);
 }
 
-gboolean cmd_events(const CommandContext *cmd, GError **error)
+gboolean command_events(const CommandContext *cmd, GError **error)
 {
     g_autoptr(GHashTable) ready = g_hash_table_new(NULL, NULL);
     g_autoptr(json_t) kinds = json_pack("[s]", "event");
@@ -438,11 +439,11 @@ gboolean cmd_events(const CommandContext *cmd, GError **error)
     for (guint i = 0; i < client_node_count(cmd->client); i++) {
         g_autoptr(GError) failure = NULL;
         g_autoptr(json_t) watch =
-            cmd_call_node(cmd, i, "watch.open", watch_open_params_json(&params), &failure);
+            command_call_node(cmd, i, "watch.open", watch_open_params_json(&params), &failure);
         if (watch)
             watching++;
         else
-            *cmd->status = cmd_report_error(failure);
+            *cmd->status = command_report_error(failure);
     }
 
     /* Run until a signal arrives, the output is closed or no node is connected. */

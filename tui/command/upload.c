@@ -84,7 +84,7 @@ static gboolean send_file(Client *client, int file, int stream, gint64 size, GEr
 static gboolean print_uploaded_volume(const CommandContext *cmd, Connection *connection,
                                       const ImagePutParams *image)
 {
-    g_autoptr(json_t) listed = cmd_send_rpc(
+    g_autoptr(json_t) listed = command_send_rpc(
         cmd, connection, "volume.list",
         volume_list_params_json(&(VolumeListParams){.storage = image->storage}), NULL);
 
@@ -92,13 +92,13 @@ static gboolean print_uploaded_volume(const CommandContext *cmd, Connection *con
         g_autofree char *name = g_path_get_basename(volume.volume);
         g_autoptr(json_t) result = json_pack("{s:s}", "volume", volume.volume);
         if (g_str_equal(name, image->image))
-            return cmd_is_human_output(cmd) ? cmd_print_line(cmd, "%s", volume.volume)
-                                            : cmd_print_result(cmd, result);
+            return command_is_human_output(cmd) ? command_print_line(cmd, "%s", volume.volume)
+                                                : command_print_result(cmd, result);
     }
     return TRUE;
 }
 
-gboolean cmd_image_upload(const CommandContext *cmd, GError **error)
+gboolean command_image_upload(const CommandContext *cmd, GError **error)
 {
     const UploadArguments arguments = upload_arguments(cmd->params);
     const char *path = arguments.file;
@@ -115,18 +115,18 @@ gboolean cmd_image_upload(const CommandContext *cmd, GError **error)
     if (!sum)
         return FALSE;
 
-    Connection *connection = cmd_find_connection(cmd, error);
+    Connection *connection = command_find_connection(cmd, error);
     ImagePutParams params = {
         .image = name, .storage = arguments.storage, .size = status.st_size, .checksum = sum};
-    g_autoptr(json_t) answer =
-        cmd_send_rpc(cmd, connection, cmd->method->name, image_put_params_json(&params), error);
-    g_auto(Descriptor) descriptor = cmd_open_stream(connection, answer, error);
+    g_autoptr(json_t) answer = command_send_rpc(cmd, connection, cmd->method->name,
+                                                image_put_params_json(&params), error);
+    g_auto(Descriptor) descriptor = command_open_stream(connection, answer, error);
     if (descriptor < 0)
         return FALSE;
 
     if (!send_file(cmd->client, file, descriptor, status.st_size, error))
         return FALSE;
-    g_autoptr(json_t) ended = cmd_await_stream_end(cmd, connection, answer, error);
+    g_autoptr(json_t) ended = command_await_stream_end(cmd, connection, answer, error);
     if (!ended)
         return FALSE;
 

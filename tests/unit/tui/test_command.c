@@ -166,7 +166,7 @@ static void test_table(void)
         g_autofree char *noun = help_for_noun(c->noun);
         g_assert_nonnull(strstr(noun, c->noun));
 
-        if (c->run == cmd_list || c->run == cmd_list_rows_from_given_nodes)
+        if (c->run == command_list || c->run == command_list_rows_from_given_nodes)
             /* Each node's answer about its API or its firewall is itself a row. */
             g_assert_true(c->columns && (c->key || g_str_equal(c->noun, "api") ||
                                          g_str_equal(c->noun, "firewall")));
@@ -239,9 +239,9 @@ static char *understand(const char *line)
     if (!command_argv_looks_like_command(words))
         return g_strdup("nodes");
 
-    const Command *command = cli_find_command_for_argv(words);
+    const Command *command = command_find_command_for_argv(words);
     if (!command)
-        return cli_explain_unknown_command(words);
+        return command_explain_unknown_command(words);
 
     if (!arguments_parse(command, words + (command->verb ? 2 : 1),
                          &(CommandOptions){.targets = targets}, &arguments, &error))
@@ -282,7 +282,7 @@ static void test_common_verbs(void)
                                         "create", "set",  "rm",   "remove", "delete"};
     for (size_t n = 0; n < G_N_ELEMENTS(nouns); n++)
         for (size_t v = 0; v < G_N_ELEMENTS(verbs); v++)
-            if (!cli_find_command_or_alias(nouns[n], verbs[v]))
+            if (!command_find_command_or_alias(nouns[n], verbs[v]))
                 g_error("there is no %s %s", nouns[n], verbs[v]);
 }
 

@@ -20,11 +20,11 @@ static gboolean agents_support_prune_filter(Client *client)
 }
 
 /* In interactive use, shows the list first and restricts the deletion to it. */
-gboolean cmd_backup_prune(const CommandContext *cmd, GError **error)
+gboolean command_backup_prune(const CommandContext *cmd, GError **error)
 {
     BackupPruneParams params = backup_prune_params(cmd->params);
-    if (params.preview || !cmd_should_confirm(cmd))
-        return cmd_list(cmd, error);
+    if (params.preview || !command_should_confirm(cmd))
+        return command_list(cmd, error);
 
     params.preview = true;
     g_autoptr(json_t) previewed = backup_prune_params_json(&params), results = json_array();
@@ -33,7 +33,7 @@ gboolean cmd_backup_prune(const CommandContext *cmd, GError **error)
     preview.params = previewed;
     preview.options = &collecting;
     preview.results = results;
-    if (!cmd_list(&preview, error))
+    if (!command_list(&preview, error))
         return FALSE;
 
     const json_t *rows = json_array_get(results, 0);
@@ -43,19 +43,19 @@ gboolean cmd_backup_prune(const CommandContext *cmd, GError **error)
             json_array_append_new(victims, json_string(row.id));
     const size_t count = json_array_size(victims);
     if (count == 0)
-        return !rows || cmd_print_result(cmd, rows);
+        return !rows || command_print_result(cmd, rows);
 
     g_autofree char *table = output_format_table(cmd->command->columns, rows);
     fprintf(stderr, "%s%zu of these backups will be deleted for good.\n", table, count);
     if (agents_support_prune_filter(cmd->client))
         json_object_set(cmd->params, "only", victims);
-    if (!cli_ask_to_continue(cmd, "deleted", error))
+    if (!command_ask_to_continue(cmd, "deleted", error))
         return FALSE;
 
-    return cmd_list(cmd, error);
+    return command_list(cmd, error);
 }
 
-gboolean cmd_backup_all(const CommandContext *cmd, GError **error)
+gboolean command_backup_all(const CommandContext *cmd, GError **error)
 {
     BackupAllParams params = backup_all_params(cmd->params);
     Command pruning = *cmd->command;
@@ -64,8 +64,8 @@ gboolean cmd_backup_all(const CommandContext *cmd, GError **error)
         params.keep_monthly || params.keep_yearly)
         pruning.loses = "older backups that the options do not keep are deleted for good";
     asking.command = &pruning;
-    if (!cmd_confirm_data_loss(&asking, "", error))
+    if (!command_confirm_data_loss(&asking, "", error))
         return FALSE;
 
-    return cmd_run_method(cmd, error);
+    return command_run_method(cmd, error);
 }

@@ -17,28 +17,28 @@ enum { PIECE = 1 << 18, SHOWN_MAX = 1 << 20 };
 static void print_warnings(const json_t *result)
 {
     JSON_EACH (warning, result_notes(result).warnings.items)
-        cmd_print_notice("warning: %s",
-                         json_is_string(warning) ? json_string_value(warning) : "?");
+        command_print_notice("warning: %s",
+                             json_is_string(warning) ? json_string_value(warning) : "?");
 }
 
 /* A large directory is fetched in pages. */
-gboolean cmd_backup_files(const CommandContext *cmd, GError **error)
+gboolean command_backup_files(const CommandContext *cmd, GError **error)
 {
     BackupFilesParams params = backup_files_params(cmd->params);
-    Connection *connection = cmd_find_connection(cmd, error);
+    Connection *connection = command_find_connection(cmd, error);
     g_autoptr(json_t) rows = json_array();
 
     for (gboolean announced = FALSE;;) {
         params.from = (gint64)json_array_size(rows);
-        g_autoptr(json_t) page = cmd_send_rpc(cmd, connection, cmd->method->name,
-                                              backup_files_params_json(&params), error);
+        g_autoptr(json_t) page = command_send_rpc(cmd, connection, cmd->method->name,
+                                                  backup_files_params_json(&params), error);
         if (!page)
             return FALSE;
 
         const BackupFilesResult result = backup_files_result(page);
         if (result.waiting) {
             if (!announced)
-                cmd_print_notice("waiting for libguestfs to open the VM's disks");
+                command_print_notice("waiting for libguestfs to open the VM's disks");
             announced = TRUE;
             continue;
         }
@@ -50,7 +50,7 @@ gboolean cmd_backup_files(const CommandContext *cmd, GError **error)
             continue;
 
         print_warnings(page);
-        return cmd_print_result(cmd, rows);
+        return command_print_result(cmd, rows);
     }
 }
 
@@ -142,11 +142,11 @@ static gboolean fetch_file(Download *download, GError **error)
     BackupGetParams params = backup_get_params(cmd->params);
     params.no_tar = download->output < 0;
 
-    Connection *connection = cmd_find_connection(cmd, error);
-    g_autoptr(json_t) answer = cmd_send_rpc(cmd, connection, cmd->method->name,
-                                            backup_get_params_json(&params), error);
+    Connection *connection = command_find_connection(cmd, error);
+    g_autoptr(json_t) answer = command_send_rpc(cmd, connection, cmd->method->name,
+                                                backup_get_params_json(&params), error);
 
-    g_auto(Descriptor) stream = cmd_open_stream(connection, answer, error);
+    g_auto(Descriptor) stream = command_open_stream(connection, answer, error);
     download->stream = stream;
     return stream >= 0 && receive_download(download, error);
 }
@@ -161,11 +161,11 @@ static gboolean save_file(const CommandContext *cmd, const char *to, GError **er
     if (!atomic_file_sync_and_rename(&file, error))
         return FALSE;
 
-    cmd_print_notice("saved as %s", to);
+    command_print_notice("saved as %s", to);
     return TRUE;
 }
 
-gboolean cmd_backup_download_file(const CommandContext *cmd, GError **error)
+gboolean command_backup_download_file(const CommandContext *cmd, GError **error)
 {
     const char *to = download_arguments(cmd->params).to;
     if (to)
@@ -181,5 +181,5 @@ gboolean cmd_backup_download_file(const CommandContext *cmd, GError **error)
     /* Sanitize the text: a terminal would interpret escape sequences in a guest's file. */
     (void)g_string_replace(shown, "\r\n", "\n", 0);
     g_autofree char *text = wire_text_sanitize(shown->str, (gssize)shown->len, TRUE);
-    return cmd_print_text(cmd, text);
+    return command_print_text(cmd, text);
 }

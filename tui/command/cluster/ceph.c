@@ -11,34 +11,35 @@ static void print_list(const CommandContext *cmd, const char *method, const char
 {
     g_autofree char *table =
         json_array_size(rows) ? output_format_result_as_table(method, key, rows) : NULL;
-    if (table && cmd_print_text(cmd, "\n"))
-        cmd_print_text(cmd, table);
+    if (table && command_print_text(cmd, "\n"))
+        command_print_text(cmd, table);
 }
 
-gboolean cmd_ceph_status(const CommandContext *cmd, GError **error)
+gboolean command_ceph_status(const CommandContext *cmd, GError **error)
 {
-    g_autoptr(json_t) answer = cmd_call_method(cmd, NULL, error);
-    if (!answer || !cmd_is_human_output(cmd))
-        return answer && cmd_print_result(cmd, answer);
+    g_autoptr(json_t) answer = command_call_method(cmd, NULL, error);
+    if (!answer || !command_is_human_output(cmd))
+        return answer && command_print_result(cmd, answer);
 
     const CephStatusResult status = ceph_status_result(answer);
     g_autofree char *used = size_format((guint64)status.used);
     g_autofree char *size = size_format((guint64)status.size);
-    cmd_print_line(cmd, "%s.%s", status.summary,
-                   status.fsid && !status.managed ? " Gantry only watches this cluster." : "");
+    command_print_line(cmd, "%s.%s", status.summary,
+                       status.fsid && !status.managed ? " Gantry only watches this cluster."
+                                                      : "");
 
     WIRE_EACH (ceph_problem_item, problem, status.problems) {
-        cmd_print_line(cmd, "  %s: %s", problem.severity, problem.text);
-        cmd_print_line(cmd, "    remedy: %s", problem.remedy);
+        command_print_line(cmd, "  %s: %s", problem.severity, problem.text);
+        command_print_line(cmd, "    remedy: %s", problem.remedy);
     }
     WIRE_EACH (ceph_pool_item, pool, status.pools)
         if (pool.risk)
-            cmd_print_line(cmd, "  warning: %s", pool.risk);
+            command_print_line(cmd, "  warning: %s", pool.risk);
 
     if (status.size)
-        cmd_print_line(cmd, "Disks: %s of %s used, counting every copy", used, size);
+        command_print_line(cmd, "Disks: %s of %s used, counting every copy", used, size);
     if (status.recovery)
-        cmd_print_line(cmd, "Recovery: %s", status.recovery);
+        command_print_line(cmd, "Recovery: %s", status.recovery);
 
     print_list(cmd, "ceph.status", "pools", status.pools);
     print_list(cmd, "ceph.status", "monitors", status.monitors);
@@ -50,29 +51,30 @@ static void print_plan(const CommandContext *cmd, CephInitResult plan)
 {
     g_autofree char *usable = size_format((guint64)plan.usable);
     if (plan.storage)
-        cmd_print_line(cmd, "Storage:  %s, with three copies on different nodes", plan.storage);
-    cmd_print_line(cmd, "Usable:   %s; Ceph warns when it is 85%% full", usable);
-    cmd_print_line(cmd, "May fail: %s", plan.tolerates);
-    cmd_print_line(cmd, "Network:  %s", WIRE_OR(plan, network, "unknown"));
+        command_print_line(cmd, "Storage:  %s, with three copies on different nodes",
+                           plan.storage);
+    command_print_line(cmd, "Usable:   %s; Ceph warns when it is 85%% full", usable);
+    command_print_line(cmd, "May fail: %s", plan.tolerates);
+    command_print_line(cmd, "Network:  %s", WIRE_OR(plan, network, "unknown"));
 
     print_list(cmd, "ceph.init", "nodes", plan.nodes);
     print_list(cmd, "ceph.init", "disks", plan.disks);
-    cmd_print_text(cmd, "\n");
+    command_print_text(cmd, "\n");
 
     WIRE_EACH (ceph_disk_item, disk, plan.disks)
         if (g_str_equal(disk.action, "wipe") && !plan.obstacles.count)
-            cmd_print_line(cmd, "Danger: everything on %s:%s is lost for good", disk.node,
-                           disk.disk);
+            command_print_line(cmd, "Danger: everything on %s:%s is lost for good", disk.node,
+                               disk.disk);
     upgrade_print_prefixed_lines(cmd, "Note: ", plan.notices);
     if (plan.obstacles.count > 1)
         upgrade_print_prefixed_lines(cmd, "Obstacle: ", plan.obstacles);
 }
 
-gboolean cmd_ceph_plan_and_apply(const CommandContext *cmd, GError **error)
+gboolean command_ceph_plan_and_apply(const CommandContext *cmd, GError **error)
 {
     const gboolean plan_only = ceph_init_params(cmd->params).plan;
-    Connection *connection = cmd_find_connection(cmd, error);
-    g_autoptr(json_t) params = cmd_params_for_method(cmd, cmd->method), ids = json_array();
+    Connection *connection = command_find_connection(cmd, error);
+    g_autoptr(json_t) params = command_params_for_method(cmd, cmd->method), ids = json_array();
     json_t *query = json_copy(params);
     json_object_set_new(query, "plan", json_true());
     g_autoptr(json_t) answer =
@@ -81,15 +83,15 @@ gboolean cmd_ceph_plan_and_apply(const CommandContext *cmd, GError **error)
     if (!answer)
         return FALSE;
 
-    if (cmd_is_human_output(cmd))
+    if (command_is_human_output(cmd))
         print_plan(cmd, plan);
     else if (plan_only)
-        cmd_print_result(cmd, answer);
+        command_print_result(cmd, answer);
 
     if (plan.obstacles.count)
         return wire_fail(error, WIRE_ERROR_STATE, "%s",
                          wire_strings_get_nth(plan.obstacles, 0));
-    if (plan_only || !cli_ask_to_continue(cmd, "changed", error))
+    if (plan_only || !command_ask_to_continue(cmd, "changed", error))
         return plan_only;
 
     /* Pass the disks' ids: if device names have changed meanwhile, the task uses these same
@@ -100,6 +102,6 @@ gboolean cmd_ceph_plan_and_apply(const CommandContext *cmd, GError **error)
         json_object_set(params, "ids", ids);
 
     g_autoptr(json_t) reply =
-        cli_call_rpc(cmd, connection, cmd->method->name, json_incref(params), error);
-    return cmd_await_and_print_result(cmd, connection, reply, error);
+        command_call_rpc(cmd, connection, cmd->method->name, json_incref(params), error);
+    return command_await_and_print_result(cmd, connection, reply, error);
 }

@@ -105,9 +105,9 @@ static void append_text_table(GString *text, const CommandColumn *columns, const
 }
 
 /* Sets exit status 1 if there is an error, so that a script need not parse the output. */
-gboolean cmd_cluster_status(const CommandContext *cmd, GError **error)
+gboolean command_cluster_status(const CommandContext *cmd, GError **error)
 {
-    g_autoptr(json_t) reply = cmd_call_method(cmd, NULL, error);
+    g_autoptr(json_t) reply = command_call_method(cmd, NULL, error);
     if (!reply)
         return FALSE;
 
@@ -116,8 +116,8 @@ gboolean cmd_cluster_status(const CommandContext *cmd, GError **error)
     WIRE_EACH (cluster_problem_item, problem, problems)
         if (g_str_equal(problem.severity, "error"))
             *cmd->status = 1;
-    if (!cmd_is_human_output(cmd))
-        return cmd_print_result(cmd, status.json);
+    if (!command_is_human_output(cmd))
+        return command_print_result(cmd, status.json);
 
     g_autoptr(GString) text = g_string_new(NULL);
     g_autoptr(json_t) nodes = build_node_rows(status.nodes);
@@ -138,5 +138,5 @@ gboolean cmd_cluster_status(const CommandContext *cmd, GError **error)
                                problem.text);
 
     g_autofree char *clean = text_sanitize(text->str);
-    return cmd_print_text(cmd, clean);
+    return command_print_text(cmd, clean);
 }

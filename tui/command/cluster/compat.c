@@ -47,11 +47,11 @@ static const struct {
 };
 /* clang-format on */
 
-void cmd_load_compat_setting(const CommandContext *cmd)
+void command_load_compat_setting(const CommandContext *cmd)
 {
     for (guint i = 0; i < client_node_count(cmd->client); i++) {
         g_autoptr(json_t) answer =
-            cmd_call_node(cmd, i, "cluster.settings", json_object(), NULL);
+            command_call_node(cmd, i, "cluster.settings", json_object(), NULL);
         if (!answer)
             continue;
 
@@ -73,7 +73,7 @@ const CommandColumn *command_get_columns_for_compat_mode(const CommandContext *c
     for (size_t i = 0; g_strcmp0(command->verb, "ls") == 0 && i < G_N_ELEMENTS(tables); i++) {
         if (g_strcmp0(command->method, tables[i].method) != 0)
             continue;
-        cmd_load_compat_setting(cmd);
+        command_load_compat_setting(cmd);
         return compat_emulates_gantry_0_1(COMPAT_TABLES) ? tables[i].columns : command->columns;
     }
     return command->columns;

@@ -32,11 +32,11 @@ static gboolean withdraw_invitation(const CommandContext *cmd, Connection *membe
                                     const char *task, GError **error)
 {
     g_autoptr(json_t) cancelled =
-        cli_call_rpc(cmd, member, "task.cancel", cmd_build_task_id_params(task), error);
+        command_call_rpc(cmd, member, "task.cancel", command_build_task_id_params(task), error);
     if (!cancelled)
         return FALSE;
 
-    g_autoptr(json_t) ended = cmd_wait_task(cmd, member, task, error);
+    g_autoptr(json_t) ended = command_wait_task(cmd, member, task, error);
     if (!ended)
         return FALSE;
     if (task_state_of(ended) != TASK_DONE)
@@ -52,8 +52,8 @@ static gboolean cancel_invitations(const CommandContext *cmd, Connection *member
                                    GError **error)
 {
     g_autoptr(json_t) list =
-        cli_call_rpc(cmd, member, "task.list",
-                     task_list_params_json(&(TaskListParams){.limit = TASKS_MAX}), error);
+        command_call_rpc(cmd, member, "task.list",
+                         task_list_params_json(&(TaskListParams){.limit = TASKS_MAX}), error);
     if (!list)
         return FALSE;
 
@@ -61,7 +61,7 @@ static gboolean cancel_invitations(const CommandContext *cmd, Connection *member
         const char *id = WIRE_OR(task, id, "");
         if (g_str_equal(WIRE_OR(task, method, ""), cmd->method->name) && !task.given.ended)
             return withdraw_invitation(cmd, member, id, error) &&
-                   cli_print_text_or_data(
+                   command_print_prose_or_data(
                        cmd, json_pack("{s:s,s:s}", "node", connection_name(member), "task", id),
                        "The invitation is withdrawn: its code is no longer valid\n");
     }
@@ -77,14 +77,14 @@ static gboolean await_ready_for_join_code(const CommandContext *cmd, Connection 
                                           const char *task, GError **error)
 {
     do {
-        g_autoptr(json_t) seen =
-            cli_call_rpc(cmd, member, "task.show", cmd_build_task_id_params(task), error);
+        g_autoptr(json_t) seen = command_call_rpc(cmd, member, "task.show",
+                                                  command_build_task_id_params(task), error);
         if (!seen)
             return FALSE;
 
         const TaskItem item = task_item(seen);
         if (item.given.ended)
-            return cli_await_node_task(cmd, member, task, error);
+            return command_await_node_task(cmd, member, task, error);
         if (item.given.progress)
             return TRUE;
     } while (client_sleep(cmd->client, POLL_INTERVAL, error));
@@ -94,25 +94,26 @@ static gboolean await_ready_for_join_code(const CommandContext *cmd, Connection 
 static void print_cluster_invitation(const CommandContext *cmd, Invitation invitation)
 {
     const int seconds = (int)invitation.seconds;
-    cli_print_text(cmd,
-                   "One machine can join the cluster %s within %d %s:\n\n"
-                   "  Member  %s\n  Code    %s\n\n"
-                   "On its own screen choose Cluster, and \"join by a code\". Or run there:\n\n"
-                   "  gantry cluster enter %s\n\n"
-                   "Whoever has the code gets the cluster's key.\n",
-                   invitation.cluster, seconds % 60 ? seconds : seconds / 60,
-                   seconds % 60 ? "s" : "min", invitation.address, invitation.code,
-                   invitation.address);
+    command_print_prose(
+        cmd,
+        "One machine can join the cluster %s within %d %s:\n\n"
+        "  Member  %s\n  Code    %s\n\n"
+        "On its own screen choose Cluster, and \"join by a code\". Or run there:\n\n"
+        "  gantry cluster enter %s\n\n"
+        "Whoever has the code gets the cluster's key.\n",
+        invitation.cluster, seconds % 60 ? seconds : seconds / 60, seconds % 60 ? "s" : "min",
+        invitation.address, invitation.code, invitation.address);
 }
 
 static gboolean await_joiner(const CommandContext *cmd, Connection *member, const char *task,
                              GError **error)
 {
-    g_autoptr(json_t) ended = cli_await_task(cmd, member, task, connection_name(member), error);
+    g_autoptr(json_t) ended =
+        command_await_task(cmd, member, task, connection_name(member), error);
     const Joined result = joined_of(task_result_of(ended));
     return ended &&
-           cli_print_text_or_data(cmd, json_object(), "%s at %s has joined the cluster\n",
-                                  result.joined, result.address);
+           command_print_prose_or_data(cmd, json_object(), "%s at %s has joined the cluster\n",
+                                       result.joined, result.address);
 }
 
 /* A newly created or changed cluster takes a moment to become quorate. */
@@ -120,20 +121,20 @@ static gboolean await_quorum(const CommandContext *cmd, Connection *member, GErr
 {
     const gint64 end = g_get_monotonic_time() + (gint64)QUORATE_WITHIN * G_USEC_PER_SEC;
     do {
-        g_autoptr(json_t) status = cli_call_rpc(cmd, member, "cluster.status", NULL, error);
+        g_autoptr(json_t) status = command_call_rpc(cmd, member, "cluster.status", NULL, error);
         if (!status)
             return FALSE;
 
         const ClusterStatusResult seen = cluster_status_result(status);
         if (seen.quorate || g_str_equal(seen.state, "none") || g_get_monotonic_time() > end)
-            return cli_check_node_is_quorate(member, status, error);
+            return command_check_node_is_quorate(member, status, error);
     } while (client_sleep(cmd->client, POLL_INTERVAL, error));
     return FALSE;
 }
 
-gboolean cmd_cluster_invite(const CommandContext *cmd, GError **error)
+gboolean command_cluster_invite(const CommandContext *cmd, GError **error)
 {
-    Connection *member = cmd_find_connection(cmd, error);
+    Connection *member = command_find_connection(cmd, error);
     if (!member)
         return FALSE;
     if (invite_arguments(cmd->params).withdraw)
@@ -141,7 +142,7 @@ gboolean cmd_cluster_invite(const CommandContext *cmd, GError **error)
 
     if (!await_quorum(cmd, member, error))
         return FALSE;
-    g_autoptr(json_t) reply = cmd_call_method(cmd, NULL, error);
+    g_autoptr(json_t) reply = command_call_method(cmd, NULL, error);
     if (!reply)
         return FALSE;
 
@@ -149,8 +150,8 @@ gboolean cmd_cluster_invite(const CommandContext *cmd, GError **error)
     const char *task = invitation.task;
     g_autoptr(GError) failure = NULL;
     if (await_ready_for_join_code(cmd, member, task, &failure)) {
-        if (!cmd_is_human_output(cmd))
-            return cmd_print_result(cmd, reply);
+        if (!command_is_human_output(cmd))
+            return command_print_result(cmd, reply);
         print_cluster_invitation(cmd, invitation);
         if (cmd->no_wait || await_joiner(cmd, member, task, &failure))
             return TRUE;
@@ -208,8 +209,8 @@ static json_t *fetch_invitation(const CommandContext *cmd, Connection *joiner, c
     while (*code) {
         g_autoptr(GError) failure = NULL;
         const ClusterInvitationParams params = {.member = given.member, .code = *code};
-        json_t *offer = cli_call_rpc(cmd, joiner, "cluster.invitation",
-                                     cluster_invitation_params_json(&params), &failure);
+        json_t *offer = command_call_rpc(cmd, joiner, "cluster.invitation",
+                                         cluster_invitation_params_json(&params), &failure);
         if (offer)
             return offer;
 
@@ -231,7 +232,8 @@ static void test_firewall_after_join(const CommandContext *cmd, Connection *join
         return;
 
     do {
-        g_autoptr(json_t) own = cmd_send_rpc(cmd, joiner, "firewall.list", json_object(), NULL);
+        g_autoptr(json_t) own =
+            command_send_rpc(cmd, joiner, "firewall.list", json_object(), NULL);
         if (own && json_equal(json_object_get(own, "digest"), json_object_get(rules, "digest")))
             break;
     } while (g_get_monotonic_time() < end &&
@@ -246,10 +248,10 @@ static gboolean looks_like_join_code(const char *member)
     return g_regex_match_simple("^([[:alnum:]]{5}-?){4}$", member, 0, 0);
 }
 
-gboolean cmd_cluster_join_with_code(const CommandContext *cmd, GError **error)
+gboolean command_cluster_join_with_code(const CommandContext *cmd, GError **error)
 {
     const char *member = enter_arguments(cmd->params).member;
-    Connection *joiner = cmd_find_connection(cmd, error);
+    Connection *joiner = command_find_connection(cmd, error);
     if (!joiner)
         return FALSE;
 
@@ -268,19 +270,20 @@ gboolean cmd_cluster_join_with_code(const CommandContext *cmd, GError **error)
         return FALSE;
     g_autofree char *link0 = addresses[0], *link1 = addresses[1];
     const gboolean filtered = firewall_is_enabled_on_node(cmd, joiner);
-    if (!cli_ask_to_continue(cmd, "changed", error))
+    if (!command_ask_to_continue(cmd, "changed", error))
         return FALSE;
 
     const ClusterEnterParams params = {
         .member = member, .code = code, .link0 = link0, .link1 = link1};
-    if (!cli_run_task(cmd, joiner, "cluster.enter", cluster_enter_params_json(&params), error))
+    if (!command_run_task(cmd, joiner, "cluster.enter", cluster_enter_params_json(&params),
+                          error))
         return FALSE;
     test_firewall_after_join(cmd, joiner, json_object_get(offer, "firewall.list"), filtered);
 
     const ClusterStatusResult status =
         cluster_status_result(json_object_get(offer, "cluster.status"));
     const char *cluster = WIRE_OR(status, cluster, "");
-    return cli_print_text_or_data(
+    return command_print_prose_or_data(
         cmd, json_pack("{s:s,s:s}", "node", connection_name(joiner), "cluster", cluster),
         "%s is a member of %s\n", connection_name(joiner), cluster);
 }

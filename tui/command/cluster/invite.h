@@ -19,7 +19,7 @@ WIRE_STRUCT(InviteArguments, invite_arguments, INVITE)
 WIRE_STRUCT(EnterArguments, enter_arguments, ENTER)
 /* clang-format on */
 
-CommandFunction cmd_cluster_invite, cmd_cluster_join_with_code;
+CommandFunction command_cluster_invite, command_cluster_join_with_code;
 
 /* join.c: makes the checks of cluster join, and shows its plan. offer: the result of
  * cluster.invitation. addresses gets the joining node's link addresses, of which the second may

@@ -85,7 +85,7 @@ static json_t *await_quorate_status(const Join *join, GError **error)
     Waiter waiter = waiter_with_retry_timeout(NULL, QUORUM_SECONDS, POLL_INTERVAL);
     for (;;) {
         g_autoptr(json_t) status =
-            cli_call_rpc(join->cmd, join->member, "cluster.status", NULL, error);
+            command_call_rpc(join->cmd, join->member, "cluster.status", NULL, error);
         if (!status)
             return NULL;
 
@@ -99,17 +99,17 @@ static json_t *await_quorate_status(const Join *join, GError **error)
  * an agent that is too old. */
 static json_t *fetch_guests(const Join *join, Connection *connection, const char *node)
 {
-    g_autoptr(json_t) answer =
-        cli_call_rpc(join->cmd, connection, "cluster.guests",
-                     cluster_guests_params_json(&(ClusterGuestsParams){.node = node}), NULL);
+    g_autoptr(json_t) answer = command_call_rpc(
+        join->cmd, connection, "cluster.guests",
+        cluster_guests_params_json(&(ClusterGuestsParams){.node = node}), NULL);
     return json_deep_copy(cluster_guests_result(answer).guests);
 }
 
 static json_t *fetch_guest_definition(const Join *join, Connection *connection, const char *id)
 {
     GuestDefinitionParams params = {.guest = id, .saved = true};
-    return cli_call_rpc(join->cmd, connection, "guest.definition",
-                        guest_definition_params_json(&params), NULL);
+    return command_call_rpc(join->cmd, connection, "guest.definition",
+                            guest_definition_params_json(&params), NULL);
 }
 
 /* Containers on two machines may have the same path, so compare their definitions too. */
@@ -146,7 +146,7 @@ static gboolean read_member_links(Join *join, GError **error)
 {
     int count = 0;
     gboolean alone = json_array_size(join->status.nodes) == 1;
-    JSON_EACH (address, cli_get_node_corosync_addresses(join->status.json)) {
+    JSON_EACH (address, command_get_node_corosync_addresses(join->status.json)) {
         const size_t link = EACH_INDEX(address);
         if (!json_is_string(address))
             continue;
@@ -155,8 +155,8 @@ static gboolean read_member_links(Join *join, GError **error)
                              "nodes join over at most %d links: remove link %zu of the cluster "
                              "%s with gantry cluster link remove, and add it again afterwards",
                              LINKS, link, join->cluster);
-        if (alone && !cli_check_address_reachable(join->status.json, json_string_value(address),
-                                                  NULL, error))
+        if (alone && !command_check_address_reachable(join->status.json,
+                                                      json_string_value(address), NULL, error))
             return wire_fail_prefix(
                 error, "link %zu must be replaced first (gantry cluster link): ", link);
 
@@ -176,10 +176,10 @@ static gboolean inspect_cluster_member(Join *join, GError **error)
     join->status = cluster_status_result(await_quorate_status(join, error));
     if (!join->status.json)
         return FALSE;
-    join->interfaces = cli_call_rpc(join->cmd, join->member, "link.list", NULL, error);
+    join->interfaces = command_call_rpc(join->cmd, join->member, "link.list", NULL, error);
     if (!join->interfaces)
         return FALSE;
-    if (!cli_check_node_is_quorate(join->member, join->status.json, error))
+    if (!command_check_node_is_quorate(join->member, join->status.json, error))
         return FALSE;
 
     join->member_name = connection_name(join->member);
@@ -224,11 +224,11 @@ static gboolean inspect_joiner(Join *join, Connection *connection, GError **erro
     g_ptr_array_add(join->joiners, joiner);
 
     g_autoptr(json_t) status =
-        cli_call_rpc(join->cmd, connection, "cluster.status", NULL, error);
+        command_call_rpc(join->cmd, connection, "cluster.status", NULL, error);
     if (!status)
         return FALSE;
     g_autoptr(json_t) interfaces =
-        cli_call_rpc(join->cmd, connection, "link.list", NULL, error);
+        command_call_rpc(join->cmd, connection, "link.list", NULL, error);
     if (!interfaces)
         return FALSE;
 
@@ -245,17 +245,18 @@ static gboolean inspect_joiner(Join *join, Connection *connection, GError **erro
     WIRE_EACH (cluster_guest_item, known, joiner->guests ? join->guests : NULL)
         if (g_str_equal(WIRE_OR(known, node, ""), joiner->name) &&
             !wire_array_find(joiner->guests, "native", WIRE_OR(known, native, "")))
-            cmd_print_warning("the cluster lists %s %s on %s, which does not have it. "
-                              "After the join, restore the guest's definition from the cluster "
-                              "with 'gantry guest take'.",
-                              WIRE_OR(known, id, ""), WIRE_OR(known, name, ""), joiner->name);
+            command_print_warning(
+                "the cluster lists %s %s on %s, which does not have it. "
+                "After the join, restore the guest's definition from the cluster "
+                "with 'gantry guest take'.",
+                WIRE_OR(known, id, ""), WIRE_OR(known, name, ""), joiner->name);
     joiner->changes = guest_numbers_plan_renumbering(join->taken, joiner->guests);
 
     if (!choose_link_addresses(join, joiner, interfaces, error))
         return FALSE;
     for (int i = 0; !present && i < LINKS && joiner->addresses[i]; i++)
-        if (!cli_check_address_reachable(status, joiner->addresses[i], i ? "link1" : "link0",
-                                         error))
+        if (!command_check_address_reachable(status, joiner->addresses[i],
+                                             i ? "link1" : "link0", error))
             return FALSE;
     return TRUE;
 }
@@ -316,9 +317,9 @@ static void print_plan(const Join *join)
 
     gsize usual = text->len;
     append_renumbered_guests(text, join);
-    cli_print_text(join->cmd, "%s", text->str);
+    command_print_prose(join->cmd, "%s", text->str);
     if (join->cmd->quiet && text->len > usual) /* always report renumbered guests */
-        cmd_print_notice("%s", text->str + usual);
+        command_print_notice("%s", text->str + usual);
 }
 
 /* ---- joining ---- */
@@ -326,10 +327,10 @@ static void print_plan(const Join *join)
 /* Cancels cluster.add on the existing member, which still waits for the failed new node. */
 static void cancel_cluster_add_task(const Join *join, const char *task)
 {
-    g_autoptr(json_t) cancelled = cmd_send_rpc(join->cmd, join->member, "task.cancel",
-                                               cmd_build_task_id_params(task), NULL);
+    g_autoptr(json_t) cancelled = command_send_rpc(join->cmd, join->member, "task.cancel",
+                                                   command_build_task_id_params(task), NULL);
     g_autoptr(json_t) ended =
-        cancelled ? cmd_wait_task(join->cmd, join->member, task, NULL) : NULL;
+        cancelled ? command_wait_task(join->cmd, join->member, task, NULL) : NULL;
 }
 
 static gboolean join_node_to_cluster(const Join *join, const JoiningNode *joiner,
@@ -337,22 +338,22 @@ static gboolean join_node_to_cluster(const Join *join, const JoiningNode *joiner
 {
     ClusterAddParams params = {
         .node = joiner->name, .link0 = joiner->addresses[0], .link1 = joiner->addresses[1]};
-    g_autoptr(json_t) added = cli_call_rpc(join->cmd, join->member, "cluster.add",
-                                           cluster_add_params_json(&params), error);
+    g_autoptr(json_t) added = command_call_rpc(join->cmd, join->member, "cluster.add",
+                                               cluster_add_params_json(&params), error);
     if (!added)
         return FALSE;
 
     const TaskReply reply = task_reply(added);
     const char *task = WIRE_OR(reply, task, NULL);
     ClusterAcceptParams accept = cluster_accept_params(added);
-    if (!cli_run_task(join->cmd, joiner->connection, "cluster.accept",
-                      cluster_accept_params_json(&accept), error)) {
+    if (!command_run_task(join->cmd, joiner->connection, "cluster.accept",
+                          cluster_accept_params_json(&accept), error)) {
         if (task)
             cancel_cluster_add_task(join, task);
         return FALSE;
     }
 
-    if (!task || cli_await_node_task(join->cmd, join->member, task, error))
+    if (!task || command_await_node_task(join->cmd, join->member, task, error))
         return TRUE;
     return wire_fail_prefix(error,
                             "%s has the cluster's files but is not a member (gantry -H %s "
@@ -369,12 +370,12 @@ static gboolean join_nodes_to_cluster(const Join *join, GError **error)
             return FALSE;
         firewall_check_access_after_join(join->cmd, join->member, joiner->connection, filtered);
 
-        cli_print_text(join->cmd, "%s is a member of %s\n", joiner->name, join->cluster);
+        command_print_prose(join->cmd, "%s is a member of %s\n", joiner->name, join->cluster);
         json_array_append_new(
             rows, json_pack("{s:s,s:s}", "node", joiner->name, "cluster", join->cluster));
     }
 
-    return cmd_is_human_output(join->cmd) || cmd_print_result(join->cmd, rows);
+    return command_is_human_output(join->cmd) || command_print_result(join->cmd, rows);
 }
 
 static Join cluster_join_state_init(const CommandContext *cmd)
@@ -396,14 +397,15 @@ static void cluster_join_state_clear(Join *join)
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Join, cluster_join_state_clear)
 
-gboolean cmd_cluster_join(const CommandContext *cmd, GError **error)
+gboolean command_cluster_join(const CommandContext *cmd, GError **error)
 {
     g_auto(Join) join = cluster_join_state_init(cmd);
-    join.member = cmd_find_connection(cmd, error);
+    join.member = command_find_connection(cmd, error);
     if (!join.member || !inspect_nodes(&join, error))
         return FALSE;
     print_plan(&join);
-    return cli_ask_to_continue(cmd, "changed", error) && join_nodes_to_cluster(&join, error);
+    return command_ask_to_continue(cmd, "changed", error) &&
+           join_nodes_to_cluster(&join, error);
 }
 
 /* Plans a join by invitation. Quorum and the quorum device are not checked here: the inviting

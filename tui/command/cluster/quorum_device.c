@@ -58,11 +58,11 @@ static char *choose_qnetd_address(const Device *device, const char *line, GError
 {
     g_auto(GStrv) known = g_strsplit_set(line, " \t\r", -1);
     g_autoptr(json_t) interfaces =
-        cli_call_rpc(device->cmd, device->member, "link.list", NULL, error);
+        command_call_rpc(device->cmd, device->member, "link.list", NULL, error);
     if (!interfaces)
         return NULL;
 
-    JSON_EACH (own, cli_get_node_corosync_addresses(device->status.json)) {
+    JSON_EACH (own, command_get_node_corosync_addresses(device->status.json)) {
         for (char **address = known; json_is_string(own) && *address; address++)
             if (**address &&
                 network_is_in_same_subnet(interfaces, json_string_value(own), *address))
@@ -107,7 +107,7 @@ static void print_plan(const Device *device)
     size_t size = json_array_size(device->status.nodes);
     gboolean half = g_str_equal(device->algorithm, "ffsplit");
     int votes = half ? 1 : (int)size - 1;
-    cli_print_text(
+    command_print_prose(
         device->cmd,
         "Quorum device for the cluster %s, of %zu nodes:\n\n  host        %s, which the nodes "
         "reach at %s (TCP port 5403)\n  algorithm   %s: %s\n  votes       %d, so %zu in all, "
@@ -126,8 +126,8 @@ static gboolean set_up_certificates(const Device *device, GError **error)
 {
     ClusterDevicePrepareParams prepare = {.authority = device->authority};
     g_autoptr(json_t) prepared =
-        cli_call_rpc(device->cmd, device->member, "cluster.device_prepare",
-                     cluster_device_prepare_params_json(&prepare), error);
+        command_call_rpc(device->cmd, device->member, "cluster.device_prepare",
+                         cluster_device_prepare_params_json(&prepare), error);
     if (!prepared)
         return FALSE;
 
@@ -140,8 +140,8 @@ static gboolean set_up_certificates(const Device *device, GError **error)
 
     ClusterDeviceCertifyParams certified = {.certificate = certificate};
     g_autoptr(json_t) accepted =
-        cli_call_rpc(device->cmd, device->member, "cluster.device_certify",
-                     cluster_device_certify_params_json(&certified), error);
+        command_call_rpc(device->cmd, device->member, "cluster.device_certify",
+                         cluster_device_certify_params_json(&certified), error);
     if (!accepted)
         return FALSE;
 
@@ -149,8 +149,8 @@ static gboolean set_up_certificates(const Device *device, GError **error)
     ClusterDeviceAcceptParams accept = {.authority = device->authority, .bundle = bundle};
     for (guint i = 0; i < device->others->len; i++) {
         g_autoptr(json_t) done =
-            cli_call_rpc(device->cmd, device->others->pdata[i], "cluster.device_accept",
-                         cluster_device_accept_params_json(&accept), error);
+            command_call_rpc(device->cmd, device->others->pdata[i], "cluster.device_accept",
+                             cluster_device_accept_params_json(&accept), error);
         if (!done)
             return FALSE;
     }
@@ -174,7 +174,7 @@ static gboolean add_quorum_device(Device *device, GError **error)
             "form a majority without it. See gantry help cluster device for --algorithm lms",
             size);
 
-    device->others = cli_connect_to_all_other_nodes(
+    device->others = command_connect_to_all_other_nodes(
         device->cmd, device->status.json, "all nodes need the device's certificates", error);
     if (!device->others)
         return FALSE;
@@ -182,14 +182,14 @@ static gboolean add_quorum_device(Device *device, GError **error)
         return FALSE;
 
     print_plan(device);
-    if (!cli_ask_to_continue(device->cmd, "changed", error))
+    if (!command_ask_to_continue(device->cmd, "changed", error))
         return FALSE;
 
     if (!set_up_certificates(device, error))
         return FALSE;
     ClusterDeviceAddParams params = {.host = device->address, .algorithm = device->algorithm};
-    return cli_run_task(device->cmd, device->member, "cluster.device_add",
-                        cluster_device_add_params_json(&params), error);
+    return command_run_task(device->cmd, device->member, "cluster.device_add",
+                            cluster_device_add_params_json(&params), error);
 }
 
 static gboolean resolves_to(const char *host, const char *address)
@@ -239,11 +239,11 @@ static gboolean confirm_removal(Device *device, const char *present, GError **er
                                "remove it: gantry cluster device remove %s",
                                device->cluster, present, device->host, present);
 
-    cli_print_text(device->cmd,
-                   "The quorum device %s is removed from the cluster %s: all nodes reload "
-                   "corosync.conf and stop corosync-qdevice; nothing else restarts.\n",
-                   present, device->cluster);
-    return cli_ask_to_continue(device->cmd, "changed", error);
+    command_print_prose(device->cmd,
+                        "The quorum device %s is removed from the cluster %s: all nodes reload "
+                        "corosync.conf and stop corosync-qdevice; nothing else restarts.\n",
+                        present, device->cluster);
+    return command_ask_to_continue(device->cmd, "changed", error);
 }
 
 static gboolean remove_device(Device *device, GError **error)
@@ -253,11 +253,11 @@ static gboolean remove_device(Device *device, GError **error)
         return FALSE;
 
     const ClusterDeviceRemoveParams params = {.confirm = *present ? present : device->host};
-    return cli_run_task(device->cmd, device->member, "cluster.device_remove",
-                        cluster_device_remove_params_json(&params), error);
+    return command_run_task(device->cmd, device->member, "cluster.device_remove",
+                            cluster_device_remove_params_json(&params), error);
 }
 
-gboolean cmd_cluster_quorum_device(const CommandContext *cmd, GError **error)
+gboolean command_cluster_quorum_device(const CommandContext *cmd, GError **error)
 {
     DeviceArguments given = device_arguments(cmd->params);
     const ClusterDeviceAddParams params = cluster_device_add_params(cmd->params);
@@ -265,7 +265,7 @@ gboolean cmd_cluster_quorum_device(const CommandContext *cmd, GError **error)
         .cmd = cmd, .host = given.host, .algorithm = WIRE_OR(params, algorithm, "ffsplit")};
     gboolean adding = g_str_equal(given.act, "add");
 
-    g_autoptr(json_t) status = cli_get_quorate_cluster_status(cmd, &device.member, error);
+    g_autoptr(json_t) status = command_get_quorate_cluster_status(cmd, &device.member, error);
     if (!status)
         return FALSE;
     device.status = cluster_status_result(status);
@@ -280,11 +280,11 @@ gboolean cmd_cluster_quorum_device(const CommandContext *cmd, GError **error)
     g_autoptr(json_t) done =
         json_pack("{s:s,s:s?}", "cluster", device.cluster, "device", device.address);
     if (ok && adding)
-        cli_print_text_or_data(cmd, json_incref(done), "%s votes in %s\n", device.address,
-                               device.cluster);
+        command_print_prose_or_data(cmd, json_incref(done), "%s votes in %s\n", device.address,
+                                    device.cluster);
     else if (ok)
-        cli_print_text_or_data(cmd, json_incref(done), "%s has no quorum device\n",
-                               device.cluster);
+        command_print_prose_or_data(cmd, json_incref(done), "%s has no quorum device\n",
+                                    device.cluster);
 
     remote_shell_close(device.remote);
     g_clear_pointer(&device.others, g_ptr_array_unref);

@@ -22,15 +22,15 @@ static gboolean check_node_has_address(const CommandContext *cmd, MemberItem nod
     if (!node.member)
         return TRUE;
 
-    Connection *connection = cli_connect_to_cluster_node(cmd, node.name, address, error);
-    g_autoptr(json_t) interfaces = cli_call_rpc(cmd, connection, "link.list", NULL, error);
+    Connection *connection = command_connect_to_cluster_node(cmd, node.name, address, error);
+    g_autoptr(json_t) interfaces = command_call_rpc(cmd, connection, "link.list", NULL, error);
     if (!interfaces)
         return FALSE;
-    g_autoptr(json_t) status = cli_call_rpc(cmd, connection, "cluster.status", NULL, error);
+    g_autoptr(json_t) status = command_call_rpc(cmd, connection, "cluster.status", NULL, error);
     if (!status)
         return FALSE;
 
-    if (!cli_check_address_reachable(status, address, "address", error))
+    if (!command_check_address_reachable(status, address, "address", error))
         return FALSE;
     if (network_has_address(interfaces, address) || !g_hostname_is_ip_address(address))
         return TRUE;
@@ -62,7 +62,7 @@ static void print_plan_to_change_link_address(const CommandContext *cmd, MemberI
                                               int number, const char *address)
 {
     const char *before = json_string_value(json_array_get(node.addresses, (size_t)number));
-    cli_print_text(
+    command_print_prose(
         cmd,
         "%s, link %d: %s instead of %s\n\nEach member first checks that it has its "
         "address on the link. corosync accepts a new address only on a new link, so link "
@@ -90,19 +90,19 @@ static gboolean check_node_addresses(const CommandContext *cmd, const json_t *st
 
         if (!check_node_has_address(cmd, node, halves[1], error))
             return FALSE;
-        cli_print_text(cmd, "%s: %s\n", halves[0], halves[1]);
+        command_print_prose(cmd, "%s: %s\n", halves[0], halves[1]);
     }
     return TRUE;
 }
 
-gboolean cmd_cluster_set_link_address(const CommandContext *cmd, GError **error)
+gboolean command_cluster_set_link_address(const CommandContext *cmd, GError **error)
 {
     Connection *connection;
     ClusterAddressParams params = cluster_address_params(cmd->params);
     const char *name = params.node, *address = params.address;
     int number = (int)params.link;
 
-    g_autoptr(json_t) status = cli_get_quorate_cluster_status(cmd, &connection, error);
+    g_autoptr(json_t) status = command_get_quorate_cluster_status(cmd, &connection, error);
     if (!status)
         return FALSE;
     const MemberItem node = member_item(find_node_in_cluster_status(status, name));
@@ -118,14 +118,14 @@ gboolean cmd_cluster_set_link_address(const CommandContext *cmd, GError **error)
         return FALSE;
 
     print_plan_to_change_link_address(cmd, node, number, address);
-    if (!cli_ask_to_continue(cmd, "changed", error))
+    if (!command_ask_to_continue(cmd, "changed", error))
         return FALSE;
 
-    if (!cli_run_task(cmd, connection, "cluster.address", cluster_address_params_json(&params),
-                      error))
+    if (!command_run_task(cmd, connection, "cluster.address",
+                          cluster_address_params_json(&params), error))
         return FALSE;
-    return cli_print_text_or_data(cmd, cluster_address_params_json(&params),
-                                  "%s has %s on link %d\n", name, address, number);
+    return command_print_prose_or_data(cmd, cluster_address_params_json(&params),
+                                       "%s has %s on link %d\n", name, address, number);
 }
 
 /* ---- link ---- */
@@ -149,10 +149,10 @@ static void print_corosync_link_plan(const CommandContext *cmd, WireStrings word
                               ? "\nAll nodes reload corosync.conf; nothing restarts. The link "
                                 "is removed again unless all members connect over it.\n"
                               : " the cluster uses the remaining links. Nothing restarts.\n");
-    cli_print_text(cmd, "%s", text->str);
+    command_print_prose(cmd, "%s", text->str);
 }
 
-gboolean cmd_cluster_link(const CommandContext *cmd, GError **error)
+gboolean command_cluster_link(const CommandContext *cmd, GError **error)
 {
     Connection *connection;
     const LinkArguments given = link_arguments(cmd->params);
@@ -160,14 +160,14 @@ gboolean cmd_cluster_link(const CommandContext *cmd, GError **error)
     gboolean adding = g_str_equal(given.act, "add");
     guint64 number = 0;
 
-    g_autoptr(json_t) status = cli_get_quorate_cluster_status(cmd, &connection, error);
+    g_autoptr(json_t) status = command_get_quorate_cluster_status(cmd, &connection, error);
     if (!status)
         return FALSE;
     if (!adding && !parse_link_number(words, &number, error))
         return FALSE;
 
     print_corosync_link_plan(cmd, words, adding);
-    if (!cli_ask_to_continue(cmd, "changed", error))
+    if (!command_ask_to_continue(cmd, "changed", error))
         return FALSE;
 
     json_t *params =
@@ -175,10 +175,10 @@ gboolean cmd_cluster_link(const CommandContext *cmd, GError **error)
                : cluster_link_remove_params_json(
                      &(ClusterLinkRemoveParams){.link = (gint64)number, .given.link = true});
     const char *method = adding ? "cluster.link_add" : "cluster.link_remove";
-    if (!cli_run_task(cmd, connection, method, params, error))
+    if (!command_run_task(cmd, connection, method, params, error))
         return FALSE;
-    return cli_print_text_or_data(cmd, json_object(), "the link is %s\n",
-                                  adding ? "up" : "gone");
+    return command_print_prose_or_data(cmd, json_object(), "the link is %s\n",
+                                       adding ? "up" : "gone");
 }
 
 /* ---- rename ---- */
@@ -188,44 +188,44 @@ static gboolean restart_corosync_on_all(const CommandContext *cmd, const json_t 
                                         const char *name, GError **error)
 {
     WIRE_EACH (member_item, node, cluster_status_result(status).nodes) {
-        Connection *connection = cli_connect_to_cluster_node(cmd, node.name, NULL, error);
-        if (!cli_run_task(cmd, connection, "cluster.restart", NULL, error))
+        Connection *connection = command_connect_to_cluster_node(cmd, node.name, NULL, error);
+        if (!command_run_task(cmd, connection, "cluster.restart", NULL, error))
             return wire_fail_prefix(error,
                                     "the cluster is renamed to %s, but not yet on all nodes "
                                     "(gantry -H NODE cluster restart): ",
                                     name);
-        cli_print_text(cmd, "%s knows the new name\n", node.name);
+        command_print_prose(cmd, "%s knows the new name\n", node.name);
     }
     return TRUE;
 }
 
-gboolean cmd_cluster_rename(const CommandContext *cmd, GError **error)
+gboolean command_cluster_rename(const CommandContext *cmd, GError **error)
 {
     Connection *connection;
     const char *name = cluster_rename_params(cmd->params).name;
-    g_autoptr(json_t) status = cli_get_quorate_cluster_status(cmd, &connection, error);
+    g_autoptr(json_t) status = command_get_quorate_cluster_status(cmd, &connection, error);
     if (!status)
         return FALSE;
-    if (!cli_check_all_nodes_online(status, "it would keep the old name", error))
+    if (!command_check_all_nodes_online(status, "it would keep the old name", error))
         return FALSE;
 
     const ClusterStatusResult seen = cluster_status_result(status);
     size_t size = json_array_size(seen.nodes);
-    cli_print_text(
+    command_print_prose(
         cmd,
         "%s will be renamed to %s.\n\ncorosync.conf is changed on all nodes. Then "
         "corosync restarts on one node at a time, each after the previous one is back; "
         "guests keep running.%s\n",
         WIRE_OR(seen, cluster, ""), name,
         size < 3 ? "\nThe cluster loses quorum for a few seconds during each restart." : "");
-    if (!cli_ask_to_continue(cmd, "changed", error))
+    if (!command_ask_to_continue(cmd, "changed", error))
         return FALSE;
 
-    if (!cli_run_task(cmd, connection, "cluster.rename",
-                      cmd_params_for_method(cmd, cmd->method), error))
+    if (!command_run_task(cmd, connection, "cluster.rename",
+                          command_params_for_method(cmd, cmd->method), error))
         return FALSE;
     if (!restart_corosync_on_all(cmd, status, name, error))
         return FALSE;
-    return cli_print_text_or_data(cmd, json_pack("{s:s}", "cluster", name),
-                                  "the cluster is called %s\n", name);
+    return command_print_prose_or_data(cmd, json_pack("{s:s}", "cluster", name),
+                                       "the cluster is called %s\n", name);
 }

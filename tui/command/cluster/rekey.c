@@ -25,9 +25,9 @@ static char *generate_random_key(GError **error)
 static json_t *send_cluster_key(const CommandContext *cmd, Connection *connection,
                                 const char *key, GError **error)
 {
-    return cli_call_rpc(cmd, connection, "cluster.key_accept",
-                        cluster_key_accept_params_json(&(ClusterKeyAcceptParams){.key = key}),
-                        error);
+    return command_call_rpc(
+        cmd, connection, "cluster.key_accept",
+        cluster_key_accept_params_json(&(ClusterKeyAcceptParams){.key = key}), error);
 }
 
 static gboolean rotate_cluster_key(const CommandContext *cmd, Connection *member,
@@ -49,54 +49,54 @@ static gboolean rotate_cluster_key(const CommandContext *cmd, Connection *member
 
     const ClusterRekeyParams reply = cluster_rekey_params(taken);
     ClusterRekeyParams params = {.key = WIRE_OR(reply, key, "")};
-    return cli_run_task(cmd, member, "cluster.rekey", cluster_rekey_params_json(&params),
-                        error);
+    return command_run_task(cmd, member, "cluster.rekey", cluster_rekey_params_json(&params),
+                            error);
 }
 
-gboolean cmd_cluster_rekey(const CommandContext *cmd, GError **error)
+gboolean command_cluster_rekey(const CommandContext *cmd, GError **error)
 {
     Connection *member;
-    g_autoptr(json_t) status = cli_get_quorate_cluster_status(cmd, &member, error);
+    g_autoptr(json_t) status = command_get_quorate_cluster_status(cmd, &member, error);
     if (!status)
         return FALSE;
     g_autoptr(GPtrArray) others =
-        cli_connect_to_all_other_nodes(cmd, status, "its old key would lock it out", error);
+        command_connect_to_all_other_nodes(cmd, status, "its old key would lock it out", error);
     if (!others)
         return FALSE;
 
     const ClusterStatusResult seen = cluster_status_result(status);
     const char *cluster = WIRE_OR(seen, cluster, "");
-    cli_print_text(
+    command_print_prose(
         cmd,
         "A new key for the cluster %s, of %u nodes.\n\nThe key is sent to each node over "
         "your own session, then all nodes switch to it at once. Nothing restarts and "
         "guests are not affected. Copies of the old key no longer give access.\n",
         cluster, others->len + 1);
-    if (!cli_ask_to_continue(cmd, "changed", error))
+    if (!command_ask_to_continue(cmd, "changed", error))
         return FALSE;
 
     if (!rotate_cluster_key(cmd, member, others, error))
         return FALSE;
-    return cli_print_text_or_data(cmd, json_pack("{s:s}", "cluster", cluster),
-                                  "the cluster has a new key\n");
+    return command_print_prose_or_data(cmd, json_pack("{s:s}", "cluster", cluster),
+                                       "the cluster has a new key\n");
 }
 
-gboolean cmd_cluster_remove(const CommandContext *cmd, GError **error)
+gboolean command_cluster_remove(const CommandContext *cmd, GError **error)
 {
     const char *node = cluster_remove_params(cmd->params).node;
-    if (!cmd_run_method(cmd, error))
+    if (!command_run_method(cmd, error))
         return FALSE;
-    if (cmd->no_wait || !cmd_is_human_output(cmd) || *cmd->status != 0)
+    if (cmd->no_wait || !command_is_human_output(cmd) || *cmd->status != 0)
         return TRUE;
 
-    cli_print_text(
+    command_print_prose(
         cmd,
         "%s still has the cluster's key, and anyone with access to its disk can read it.\n",
         node);
-    if (cmd_ask_yes_no(cmd, "Make a new key? [y/N] ", 0)) {
+    if (command_ask_yes_no(cmd, "Make a new key? [y/N] ", 0)) {
         wire_set_boolean(cmd->params, "yes", true);
-        return cmd_cluster_rekey(cmd, error);
+        return command_cluster_rekey(cmd, error);
     }
-    cli_print_text(cmd, "gantry cluster rekey makes a new one.\n");
+    command_print_prose(cmd, "gantry cluster rekey makes a new one.\n");
     return TRUE;
 }

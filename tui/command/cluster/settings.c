@@ -37,20 +37,20 @@ static json_t *build_setting_rows(const WireMethod *method, ClusterSettingsResul
     return rows;
 }
 
-gboolean cmd_cluster_settings(const CommandContext *cmd, GError **error)
+gboolean command_cluster_settings(const CommandContext *cmd, GError **error)
 {
     if (json_object_size(cmd->params) > 0)
-        return cmd_run_method(cmd, error);
+        return command_run_method(cmd, error);
 
-    g_autoptr(json_t) answer = cmd_send_rpc(cmd, cmd_find_connection(cmd, error),
-                                            "cluster.settings", json_object(), error);
+    g_autoptr(json_t) answer = command_send_rpc(cmd, command_find_connection(cmd, error),
+                                                "cluster.settings", json_object(), error);
     if (!answer)
         return FALSE;
 
-    if (!cmd_is_human_output(cmd))
-        return cmd_print_result(cmd, answer);
+    if (!command_is_human_output(cmd))
+        return command_print_result(cmd, answer);
     g_autoptr(json_t) rows = build_setting_rows(cmd->method, cluster_settings_result(answer));
-    return cmd_print_table(cmd, columns, rows);
+    return command_print_table(cmd, columns, rows);
 }
 
 /* ---- the console defaults for all users ---- */
@@ -75,8 +75,8 @@ static gboolean save_cluster_console_settings(const CommandContext *cmd, Connect
 {
     ClusterConsoleSetParams params = {
         .text = text, .revision = MAX(revision, 0), .given.revision = revision >= 0};
-    g_autoptr(json_t) done = cmd_send_rpc(cmd, connection, cmd->method->name,
-                                          cluster_console_set_params_json(&params), error);
+    g_autoptr(json_t) done = command_send_rpc(cmd, connection, cmd->method->name,
+                                              cluster_console_set_params_json(&params), error);
     return done != NULL;
 }
 
@@ -93,7 +93,7 @@ static void save_unapplied_edits_to_file(const char *text)
 {
     g_autofree char *path = edit_save_draft(text, "gantry-console-settings-XXXXXX.yaml");
     if (path)
-        cmd_print_notice(
+        command_print_notice(
             "your edits are saved: apply them with 'gantry cluster console-settings set %s'",
             path);
 }
@@ -110,7 +110,7 @@ static char *edit_until_valid(const char *before, GError **error)
         if (!edited || validate_console_settings(FILE_NAME, edited, &wrong))
             return g_steal_pointer(&edited);
 
-        (void)cmd_report_error(wrong);
+        (void)command_report_error(wrong);
         g_autofree char *answer = ask_line("Edit it again? [Y/n] ");
         if (!answer || g_ascii_strncasecmp(answer, "n", 1) == 0) {
             save_unapplied_edits_to_file(edited);
@@ -125,7 +125,7 @@ static gboolean edit_settings(const CommandContext *cmd, Connection *connection,
 {
     const char *before = WIRE_OR(stored, text, template);
     g_autofree char *text = edit_until_valid(before, error);
-    if (!text || cmd_report_if_unchanged(before, text))
+    if (!text || command_report_if_unchanged(before, text))
         return text != NULL;
 
     if (save_cluster_console_settings(cmd, connection, text, stored.revision, error))
@@ -134,7 +134,7 @@ static gboolean edit_settings(const CommandContext *cmd, Connection *connection,
     return FALSE;
 }
 
-gboolean cmd_console_settings(const CommandContext *cmd, GError **error)
+gboolean command_console_settings(const CommandContext *cmd, GError **error)
 {
     WireStrings words = console_settings_arguments(cmd->params).act;
     const char *verb = wire_strings_get_nth(words, 0), *file = wire_strings_get_nth(words, 1);
@@ -144,7 +144,7 @@ gboolean cmd_console_settings(const CommandContext *cmd, GError **error)
                                sets ? "set needs a file, or - for standard input"
                                     : "only set takes a file argument");
 
-    Connection *connection = cmd_find_connection(cmd, error);
+    Connection *connection = command_find_connection(cmd, error);
     if (!connection)
         return FALSE;
 
@@ -162,11 +162,13 @@ gboolean cmd_console_settings(const CommandContext *cmd, GError **error)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "act",
                                "expected show, edit, set FILE or remove, not %s", verb);
 
-    g_autoptr(json_t) answer = cmd_send_rpc(cmd, connection, "cluster.console", NULL, error);
+    g_autoptr(json_t) answer =
+        command_send_rpc(cmd, connection, "cluster.console", NULL, error);
     if (!answer)
         return FALSE;
     if (strcmp(verb, "edit") == 0)
         return edit_settings(cmd, connection, cluster_console_result(answer), error);
-    return cmd_is_human_output(cmd) ? cmd_print_text(cmd, cluster_console_result(answer).text)
-                                    : cmd_print_result(cmd, answer);
+    return command_is_human_output(cmd)
+               ? command_print_text(cmd, cluster_console_result(answer).text)
+               : command_print_result(cmd, answer);
 }

@@ -17,29 +17,31 @@
 enum { TEXT_MAX = 1 << 20, NOTES_MAX = 65536 /* bytes */, DIFF_SECONDS = 60 };
 
 /* Creates the guest on the named node, or on the one that the cluster chooses. */
-gboolean cmd_guest_create(const CommandContext *cmd, GError **error)
+gboolean command_guest_create(const CommandContext *cmd, GError **error)
 {
     if (!create_arguments(cmd->params).any_node)
-        return cmd_run_method(cmd, error);
+        return command_run_method(cmd, error);
     if (node_arguments(cmd->params).node)
         return wire_fail(error, WIRE_ERROR_PARAMS, "--node and --any-node exclude each other");
-    Connection *connection = cmd_find_connection(cmd, error);
+    Connection *connection = command_find_connection(cmd, error);
     if (!connection || !connection_peer(connection)->peers)
-        return connection && cmd_run_method(cmd, error);
+        return connection && command_run_method(cmd, error);
 
     /* An agent before 0.4.0 would refuse the tag. */
-    json_t *needs = cmd_params_for_method(cmd, wire_method_find("guest.place_new"));
+    json_t *needs = command_params_for_method(cmd, wire_method_find("guest.place_new"));
     if (strverscmp(connection_peer(connection)->agent, "0.4.0") < 0)
         (void)json_object_del(needs, "vlan");
 
-    g_autoptr(json_t) result = cmd_send_rpc(cmd, connection, "guest.place_new", needs, error);
+    g_autoptr(json_t) result =
+        command_send_rpc(cmd, connection, "guest.place_new", needs, error);
     const PlacementAnswer placed = placement_answer(result);
     if (!result)
         return FALSE;
     if (!placed.node)
         return wire_fail(error, WIRE_ERROR_STATE, "nothing was created: %s", placed.reason);
-    cmd_print_notice("%s", placed.reason ? placed.reason : placed.node);
-    return client_select_node(cmd->client, placed.node, error) && cmd_run_method(cmd, error);
+    command_print_notice("%s", placed.reason ? placed.reason : placed.node);
+    return client_select_node(cmd->client, placed.node, error) &&
+           command_run_method(cmd, error);
 }
 
 /* Uses diff(1), which every workstation has. Without it, the prompt appears without a diff. */
@@ -54,7 +56,7 @@ static void print_diff_of_edits(const char *before, const char *after)
     if (old && new)
         text = local_run_program(words, DIFF_SECONDS, NULL, &messages, NULL);
     if (messages && *messages)
-        cmd_print_notice("%s", messages);
+        command_print_notice("%s", messages);
     if (text)
         (void)output_print(text);
 
@@ -70,9 +72,9 @@ static gboolean define_guest(const CommandContext *cmd, Connection *connection,
     GuestDefineParams params = guest_define_params(cmd->params);
     params.text = text;
     params.digest = guest_definition_result(shown).digest;
-    g_autoptr(json_t) begun = cmd_send_rpc(cmd, connection, cmd->method->name,
-                                           guest_define_params_json(&params), error);
-    return cmd_await_and_print_result(cmd, connection, begun, error);
+    g_autoptr(json_t) begun = command_send_rpc(cmd, connection, cmd->method->name,
+                                               guest_define_params_json(&params), error);
+    return command_await_and_print_result(cmd, connection, begun, error);
 }
 
 /* Saves the edited text so that it is not lost, and adds its path to the error. Returns
@@ -83,13 +85,13 @@ static gboolean save_edits_and_fail(const char *text, const char *name, GError *
     return wire_fail_prefix(error, "the edited text is kept in %s: ", path ? path : "no file");
 }
 
-gboolean cmd_guest_edit(const CommandContext *cmd, GError **error)
+gboolean command_guest_edit(const CommandContext *cmd, GError **error)
 {
     GuestDefinitionParams params = {.guest = guest_define_params(cmd->params).guest,
                                     .saved = true};
-    Connection *connection = cmd_find_connection(cmd, error);
-    g_autoptr(json_t) shown = cmd_send_rpc(cmd, connection, "guest.definition",
-                                           guest_definition_params_json(&params), error);
+    Connection *connection = command_find_connection(cmd, error);
+    g_autoptr(json_t) shown = command_send_rpc(cmd, connection, "guest.definition",
+                                               guest_definition_params_json(&params), error);
     if (!shown)
         return FALSE;
 
@@ -98,22 +100,22 @@ gboolean cmd_guest_edit(const CommandContext *cmd, GError **error)
     const char *before = definition.text;
     g_autofree char *text =
         ask_in_editor(before, xml ? "domain.xml" : "lxc.conf", TEXT_MAX, error);
-    if (!text || cmd_report_if_unchanged(before, text))
+    if (!text || command_report_if_unchanged(before, text))
         return text != NULL;
 
     print_diff_of_edits(before, text);
-    if (!cmd_ask_yes_no(cmd, "Apply these changes? [y/N] ", 0))
+    if (!command_ask_yes_no(cmd, "Apply these changes? [y/N] ", 0))
         wire_error_set(error, WIRE_ERROR_CANCELLED, "nothing was changed");
     else if (define_guest(cmd, connection, shown, text, error))
         return TRUE;
     return save_edits_and_fail(text, xml ? "gantry-XXXXXX.xml" : "gantry-XXXXXX.conf", error);
 }
 
-gboolean cmd_guest_notes(const CommandContext *cmd, GError **error)
+gboolean command_guest_notes(const CommandContext *cmd, GError **error)
 {
-    Connection *connection = cmd_find_connection(cmd, error);
-    g_autoptr(json_t) shown = cmd_send_rpc(cmd, connection, "guest.show",
-                                           cmd_params_for_method(cmd, cmd->method), error);
+    Connection *connection = command_find_connection(cmd, error);
+    g_autoptr(json_t) shown = command_send_rpc(
+        cmd, connection, "guest.show", command_params_for_method(cmd, cmd->method), error);
     if (!shown)
         return FALSE;
 
@@ -125,13 +127,13 @@ gboolean cmd_guest_notes(const CommandContext *cmd, GError **error)
     /* Strip the final newline that editors add. */
     if (!g_str_has_suffix(guest.notes, "\n"))
         g_strchomp(text);
-    if (cmd_report_if_unchanged(guest.notes, text))
+    if (command_report_if_unchanged(guest.notes, text))
         return TRUE;
 
     GuestSetParams params = {
         .guest = guest.id, .notes = text, .revision = guest.revision, .given.revision = true};
-    g_autoptr(json_t) done =
-        cmd_send_rpc(cmd, connection, cmd->method->name, guest_set_params_json(&params), error);
+    g_autoptr(json_t) done = command_send_rpc(cmd, connection, cmd->method->name,
+                                              guest_set_params_json(&params), error);
     if (!done)
         return save_edits_and_fail(text, "gantry-notes-XXXXXX.txt", error);
     return TRUE;

@@ -114,9 +114,9 @@ static gboolean copy_stream(const CommandContext *cmd, StreamCopy *copy, GError 
     return ok;
 }
 
-gboolean cmd_guest_display(const CommandContext *cmd, GError **error)
+gboolean command_guest_display(const CommandContext *cmd, GError **error)
 {
-    Connection *connection = cmd_find_connection(cmd, error);
+    Connection *connection = command_find_connection(cmd, error);
     if (!connection)
         return FALSE;
 
@@ -135,8 +135,8 @@ gboolean cmd_guest_display(const CommandContext *cmd, GError **error)
                                "cannot accept the viewer's connection");
 
     g_autoptr(json_t) answer =
-        cmd_call_with_command_params(cmd, connection, cmd->method->name, error);
-    g_auto(Descriptor) stream = cmd_open_stream(connection, answer, error);
+        command_call_with_command_params(cmd, connection, cmd->method->name, error);
+    g_auto(Descriptor) stream = command_open_stream(connection, answer, error);
     if (stream < 0)
         return FALSE;
     return copy_stream(cmd, &(StreamCopy){.stream = stream, .viewer = viewer}, error);
@@ -163,11 +163,11 @@ static gboolean save_screenshot(const char *path, const GString *picture, GError
     return FALSE;
 }
 
-gboolean cmd_screenshot(const CommandContext *cmd, GError **error)
+gboolean command_screenshot(const CommandContext *cmd, GError **error)
 {
     Connection *connection;
-    g_autoptr(json_t) answer = cmd_call_method(cmd, &connection, error);
-    g_auto(Descriptor) stream = cmd_open_stream(connection, answer, error);
+    g_autoptr(json_t) answer = command_call_method(cmd, &connection, error);
+    g_auto(Descriptor) stream = command_open_stream(connection, answer, error);
     if (stream < 0)
         return FALSE;
 
@@ -177,7 +177,7 @@ gboolean cmd_screenshot(const CommandContext *cmd, GError **error)
     if (!ok)
         return FALSE;
 
-    g_autoptr(json_t) ended = cmd_await_stream_end(cmd, connection, answer, error);
+    g_autoptr(json_t) ended = command_await_stream_end(cmd, connection, answer, error);
     if (!ended)
         return FALSE;
     return save_screenshot(screenshot_arguments(cmd->params).file, picture, error);

@@ -19,8 +19,8 @@ static json_t *export_guest_to_local_file(const CommandContext *cmd, Connection 
         return NULL;
 
     params.relay = file_relay_get_id(relayed);
-    g_autoptr(json_t) reply = cmd_send_rpc(cmd, connection, cmd->method->name,
-                                           export_guest_params_json(&params), error);
+    g_autoptr(json_t) reply = command_send_rpc(cmd, connection, cmd->method->name,
+                                               export_guest_params_json(&params), error);
     const TaskReply begun = task_reply(reply);
     if (!begun.given.task)
         return NULL;
@@ -28,12 +28,12 @@ static json_t *export_guest_to_local_file(const CommandContext *cmd, Connection 
     const char *task = begun.task;
     g_autoptr(json_t) ended = NULL;
     g_autoptr(GError) failure = NULL;
-    if (cmd_follow_task(cmd, connection, task, &ended, &failure))
+    if (command_follow_task(cmd, connection, task, &ended, &failure))
         return g_steal_pointer(&ended);
 
     if (!ended)
-        json_decref(
-            cmd_send_rpc(cmd, connection, "task.cancel", cmd_build_task_id_params(task), NULL));
+        json_decref(command_send_rpc(cmd, connection, "task.cancel",
+                                     command_build_task_id_params(task), NULL));
     if (ended || wire_error_code(failure) != WIRE_ERROR_CANCELLED)
         return wire_pass_null(error, &failure);
     return wire_fail_null(error, WIRE_ERROR_CANCELLED,
@@ -56,15 +56,15 @@ static json_t *export_guest_to_node_file(const CommandContext *cmd, Connection *
 {
     ExportGuestParams params = export_guest_params(cmd->params);
     params.file = file;
-    g_autoptr(json_t) reply = cmd_send_rpc(cmd, connection, cmd->method->name,
-                                           export_guest_params_json(&params), error);
-    return cmd_await_task_from_reply(cmd, connection, reply, error);
+    g_autoptr(json_t) reply = command_send_rpc(cmd, connection, cmd->method->name,
+                                               export_guest_params_json(&params), error);
+    return command_await_task_from_reply(cmd, connection, reply, error);
 }
 
-gboolean cmd_export(const CommandContext *cmd, GError **error)
+gboolean command_export(const CommandContext *cmd, GError **error)
 {
     const char *file = export_guest_params(cmd->params).file;
-    Connection *connection = cmd_find_connection(cmd, error);
+    Connection *connection = command_find_connection(cmd, error);
     if (!connection)
         return FALSE;
     if (!g_regex_match_simple("\\.ova$", file, G_REGEX_CASELESS, 0))
@@ -83,5 +83,5 @@ gboolean cmd_export(const CommandContext *cmd, GError **error)
     else
         ended =
             save_exported_guest_atomically(cmd, connection, *file == '~' ? path : file, error);
-    return ended && (cmd_is_human_output(cmd) || cmd_print_result(cmd, ended));
+    return ended && (command_is_human_output(cmd) || command_print_result(cmd, ended));
 }

@@ -46,7 +46,7 @@ static gboolean guest_matches_selector(ClusterGuestItem guest, const char *word,
     g_autofree char *typed = wire_normalize_and_casefold_name(word),
                     *name = wire_normalize_and_casefold_name(WIRE_OR(guest, name, ""));
     return any_case ? typed && g_strcmp0(typed, name) == 0
-                    : cmd_id_or_name_matches(guest.json, word);
+                    : command_id_or_name_matches(guest.json, word);
 }
 
 /* Returns a new array of the guests that match a command-line argument. */
@@ -77,7 +77,8 @@ static void collect_guests_from_nodes(const CommandContext *cmd, guint from, jso
 {
     for (guint i = from; i < client_node_count(cmd->client); i++) {
         GError *failure = NULL;
-        g_autoptr(json_t) answer = cmd_call_node(cmd, i, "guest.list", json_object(), &failure);
+        g_autoptr(json_t) answer =
+            command_call_node(cmd, i, "guest.list", json_object(), &failure);
         json_t *listed = json_object_get(answer, "guests");
         JSON_EACH (guest, listed)
             wire_set_integer(guest, ANSWERED_BY, i);
@@ -90,7 +91,7 @@ static void collect_guests_from_nodes(const CommandContext *cmd, guint from, jso
 /* Returns all guests that the cluster has on record, including those of lost nodes, or NULL. */
 static json_t *list_cluster_guests(const CommandContext *cmd)
 {
-    g_autoptr(json_t) answer = cmd_call_node(cmd, 0, "cluster.guests", json_object(), NULL);
+    g_autoptr(json_t) answer = command_call_node(cmd, 0, "cluster.guests", json_object(), NULL);
     return json_deep_copy(cluster_guests_result(answer).guests);
 }
 
@@ -99,10 +100,10 @@ void guests_suggest_name(const CommandContext *cmd, const char *word, GError **e
     g_autoptr(json_t) guests = list_cluster_guests(cmd);
     g_autoptr(GPtrArray) names = g_ptr_array_new_with_free_func(g_free);
     WIRE_EACH (cluster_guest_item, guest, guests) {
-        if (!matches_guest_type(cmd, guest) && cmd_id_or_name_matches(guest.json, word)) {
+        if (!matches_guest_type(cmd, guest) && command_id_or_name_matches(guest.json, word)) {
             g_autofree char *other =
                 g_strdup_printf("%s, with the noun guest", WIRE_OR(guest, id, ""));
-            cli_add_did_you_mean_hint(error, other);
+            command_add_did_you_mean_hint(error, other);
             return;
         }
         if (matches_guest_type(cmd, guest))
@@ -110,7 +111,7 @@ void guests_suggest_name(const CommandContext *cmd, const char *word, GError **e
     }
 
     const char *nearest = match_nearest_spelling(word, names);
-    cli_add_did_you_mean_hint(error, g_strcmp0(nearest, word) != 0 ? nearest : NULL);
+    command_add_did_you_mean_hint(error, g_strcmp0(nearest, word) != 0 ? nearest : NULL);
 }
 
 static gboolean fail_no_unique_guest(const CommandContext *cmd, const char *word, size_t count,
@@ -222,7 +223,7 @@ GArray *guests_resolve_selectors(const CommandContext *cmd, GError **error)
 
     for (guint i = 0; groups && i < failures->len; i++) {
         g_prefix_error((GError **)&failures->pdata[i], "skipping the guests of a node: ");
-        *cmd->status = cmd_report_error(failures->pdata[i]);
+        *cmd->status = command_report_error(failures->pdata[i]);
     }
     return g_steal_pointer(&selected);
 }
@@ -248,12 +249,12 @@ static gboolean report_error_and_check_cancel(const CommandContext *cmd, const G
     g_autoptr(GError) error = failure;
     g_prefix_error(&error, "%s: ", g_array_index(guests, SelectedGuest, index).name);
     if (error)
-        *cmd->status = cmd_report_error(error);
+        *cmd->status = command_report_error(error);
 
     gboolean going = !error || wire_error_code(error) != WIRE_ERROR_CANCELLED;
     for (guint i = untouched; !going && i < guests->len; i++)
-        cmd_print_notice("gantry: %s: nothing was done",
-                         g_array_index(guests, SelectedGuest, i).name);
+        command_print_notice("gantry: %s: nothing was done",
+                             g_array_index(guests, SelectedGuest, i).name);
     return going;
 }
 
@@ -264,8 +265,8 @@ static void run_per_guest_sequentially(const CommandContext *cmd, const GArray *
         const SelectedGuest *guest = &g_array_index(guests, SelectedGuest, i);
         CommandContext one = copy_command_context_for_guest(cmd, guest);
         GError *failure = NULL;
-        if (cmd->command->run != cmd_run_method && cmd_is_human_output(cmd))
-            cmd_print_line(cmd, "%s%s %s:", i ? "\n" : "", guest->id, guest->name);
+        if (cmd->command->run != command_run_method && command_is_human_output(cmd))
+            command_print_line(cmd, "%s%s %s:", i ? "\n" : "", guest->id, guest->name);
 
         cmd->command->run(&one, &failure);
         going = report_error_and_check_cancel(cmd, guests, i, i + 1, failure);
@@ -282,7 +283,7 @@ static void run_in_parallel(const CommandContext *cmd, GArray *guests)
         SelectedGuest *guest = &g_array_index(guests, SelectedGuest, i);
         CommandContext one = copy_command_context_for_guest(cmd, guest);
         GError *failure = NULL;
-        json_t *answer = cmd_call_method(&one, &guest->connection, &failure);
+        json_t *answer = command_call_method(&one, &guest->connection, &failure);
         json_array_append_new(answers, answer ? answer : json_null());
         going = report_error_and_check_cancel(cmd, guests, i, i + 1, failure);
         json_decref(one.params);
@@ -292,8 +293,8 @@ static void run_in_parallel(const CommandContext *cmd, GArray *guests)
         const SelectedGuest *guest = &g_array_index(guests, SelectedGuest, i);
         GError *failure = NULL;
         if (!json_is_null(json_array_get(answers, i)))
-            cmd_await_and_print_result(cmd, guest->connection, json_array_get(answers, i),
-                                       &failure);
+            command_await_and_print_result(cmd, guest->connection, json_array_get(answers, i),
+                                           &failure);
         report_error_and_check_cancel(cmd, guests, i, guests->len, failure);
     }
 }
@@ -309,14 +310,14 @@ gboolean guests_run_command_on_each(const CommandContext *cmd, GError **error)
         const SelectedGuest *guest = &g_array_index(guests, SelectedGuest, i);
         if (!guest->named && cmd->command->needless &&
             g_strcmp0(guest->state, cmd->command->needless) == 0) {
-            cmd_print_notice("%s is %s already", guest->name, cmd->command->needless);
+            command_print_notice("%s is %s already", guest->name, cmd->command->needless);
             g_array_remove_index(guests, i--);
         } else {
             text_append_item(names, ", ", "%s", guest->name);
         }
     }
 
-    if (guests->len > 0 && !cmd_confirm_data_loss(cmd, names->str, error))
+    if (guests->len > 0 && !command_confirm_data_loss(cmd, names->str, error))
         return FALSE;
 
     if (command_targets_single_guest(cmd)) {
@@ -330,9 +331,9 @@ gboolean guests_run_command_on_each(const CommandContext *cmd, GError **error)
     CommandContext all = *cmd;
     all.results = results;
     /* Commands that create something use space and bandwidth, so run them sequentially. */
-    if (cmd->command->run == cmd_run_method && !cmd->command->creates)
+    if (cmd->command->run == command_run_method && !cmd->command->creates)
         run_in_parallel(&all, guests);
     else
         run_per_guest_sequentially(&all, guests);
-    return cmd_is_human_output(cmd) || cmd_print_result(cmd, results);
+    return command_is_human_output(cmd) || command_print_result(cmd, results);
 }

@@ -95,12 +95,12 @@ static json_t *run_read_only_task(const Import *import, const char *method, json
                                   GError **error)
 {
     g_autoptr(json_t) reply =
-        cmd_send_rpc(import->cmd, import->connection, method, params, error);
+        command_send_rpc(import->cmd, import->connection, method, params, error);
     if (!reply)
         return NULL;
 
-    g_autoptr(json_t) ended =
-        cli_await_task(import->cmd, import->connection, task_reply(reply).task, NULL, error);
+    g_autoptr(json_t) ended = command_await_task(import->cmd, import->connection,
+                                                 task_reply(reply).task, NULL, error);
     return json_incref(task_result_of(ended));
 }
 
@@ -147,18 +147,18 @@ static gboolean list_or_pick_guests(const Import *import, gboolean *chosen, GErr
     if (!list)
         return FALSE;
 
-    if (!cmd_is_human_output(cmd))
-        return cmd_print_result(cmd, entries);
+    if (!command_is_human_output(cmd))
+        return command_print_result(cmd, entries);
     if (json_array_size(entries) == 0)
-        return cmd_print_line(cmd, "%s has no guests", params.source);
+        return command_print_line(cmd, "%s has no guests", params.source);
     if (prompts_are_shown_in_tui_dialog())
         return *chosen = select_guests(import, entries, error);
 
     g_autofree char *table = output_format_result_as_table("import.list", "guests", entries);
-    (void)cmd_print_text(cmd, table);
+    (void)command_print_text(cmd, table);
     const ImportEntryItem first = import_entry_item(json_array_get(entries, 0));
-    cmd_print_notice("Name some of them, or give --all: gantry import %s %s --plan",
-                     params.source, WIRE_OR(first, id, "ID"));
+    command_print_notice("Name some of them, or give --all: gantry import %s %s --plan",
+                         params.source, WIRE_OR(first, id, "ID"));
     return TRUE;
 }
 
@@ -203,7 +203,7 @@ static gboolean check_no_import_obstacles(const Import *import, const json_t *pl
 static json_t *revise_plan_until_accepted(const Import *import, GError **error)
 {
     const CommandContext *cmd = import->cmd;
-    const gboolean asks = !confirm_arguments(cmd->params).yes && cmd_is_human_output(cmd) &&
+    const gboolean asks = !confirm_arguments(cmd->params).yes && command_is_human_output(cmd) &&
                           ask_can_prompt_user();
 
     for (;;) {
@@ -226,7 +226,7 @@ static json_t *revise_plan_until_accepted(const Import *import, GError **error)
 
         if (!check_no_import_obstacles(import, plans, error))
             return NULL;
-        if (!asks && !cli_ask_to_continue(cmd, "imported", error))
+        if (!asks && !command_ask_to_continue(cmd, "imported", error))
             return NULL;
         if (asks && answer != ASK_YES)
             return wire_fail_null(error, WIRE_ERROR_CANCELLED, "nothing was imported");
@@ -248,8 +248,8 @@ static gboolean import_guest(const Import *import, ImportGuestItem plan, GError 
     if (plan.given.task)
         reply = json_incref(plan.json);
     else
-        reply = cmd_send_rpc(cmd, import->connection, "import.guest",
-                             json_deep_copy(plan.params), error);
+        reply = command_send_rpc(cmd, import->connection, "import.guest",
+                                 json_deep_copy(plan.params), error);
     const TaskReply begun = task_reply(reply);
     if (!begun.given.task)
         return FALSE;
@@ -258,7 +258,7 @@ static gboolean import_guest(const Import *import, ImportGuestItem plan, GError 
     if (import->relayed)
         ok = file_relay_follow_task_with_retry(import->relayed, begun.task, &ended, error);
     else
-        ok = cmd_follow_task(cmd, import->connection, begun.task, &ended, error);
+        ok = command_follow_task(cmd, import->connection, begun.task, &ended, error);
     if (!ok)
         return FALSE;
 
@@ -267,8 +267,8 @@ static gboolean import_guest(const Import *import, ImportGuestItem plan, GError 
     wire_set_nonempty_string(plan.json, "guest", guest);
     json_object_update_new(plan.json, result_notes_json(&(ResultNotes){
                                           .warnings = result_notes(result).warnings}));
-    if (cmd_is_human_output(cmd))
-        cmd_print_line(cmd, "%s is imported as %s", plan.was, guest);
+    if (command_is_human_output(cmd))
+        command_print_line(cmd, "%s is imported as %s", plan.was, guest);
     return TRUE;
 }
 
@@ -285,7 +285,7 @@ static gboolean import_guests(const Import *import, const json_t *plans, GError 
         if (json_array_size(plans) == 1 || wire_error_code(failure) == WIRE_ERROR_CANCELLED ||
             wire_error_code(failure) == WIRE_ERROR_UNREACHABLE)
             return wire_pass(error, &failure);
-        (void)cmd_report_error(failure);
+        (void)command_report_error(failure);
         failed++;
     }
 
@@ -295,11 +295,11 @@ static gboolean import_guests(const Import *import, const json_t *plans, GError 
     return TRUE;
 }
 
-gboolean cmd_import(const CommandContext *cmd, GError **error)
+gboolean command_import(const CommandContext *cmd, GError **error)
 {
     const ImportPlanParams given = import_plan_params(cmd->params);
-    g_auto(Import) import = {cmd, cmd_find_connection(cmd, error),
-                             .params = cmd_params_for_method(cmd, cmd->method)};
+    g_auto(Import) import = {cmd, command_find_connection(cmd, error),
+                             .params = command_params_for_method(cmd, cmd->method)};
     if (!import.connection || !resolve_import_source(&import, error))
         return FALSE;
 
@@ -317,7 +317,7 @@ gboolean cmd_import(const CommandContext *cmd, GError **error)
     if (!import_arguments(cmd->params).plan)
         ok = import_guests(&import, import_plan_result(result).guests, error);
 
-    if (!cmd_is_human_output(cmd) && !cmd_print_result(cmd, result))
+    if (!command_is_human_output(cmd) && !command_print_result(cmd, result))
         return FALSE;
     return ok;
 }

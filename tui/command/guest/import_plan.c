@@ -21,7 +21,7 @@ static void print_labelled_text(const CommandContext *cmd, const char *label, co
     int width = prompts_are_shown_in_tui_dialog() ? DIALOG : MAX(columns, NARROWEST);
     g_auto(GStrv) lines = text_wrap(text, width - LABEL);
     for (char **line = lines; *line; line++)
-        cmd_print_line(cmd, "%-*s%s", LABEL, line == lines ? label : "", *line);
+        command_print_line(cmd, "%-*s%s", LABEL, line == lines ? label : "", *line);
 }
 
 static void print_labelled_lines(const CommandContext *cmd, const char *label,
@@ -34,7 +34,7 @@ static void print_labelled_lines(const CommandContext *cmd, const char *label,
 static void print_warnings(const CommandContext *cmd, WireStrings warnings)
 {
     STRINGS_EACH (warning, warnings) {
-        cmd_begin_warning(cmd);
+        command_begin_warning(cmd);
         print_labelled_text(cmd, "Warning", warning);
     }
 }
@@ -141,14 +141,15 @@ static void print_guest(const CommandContext *cmd, ImportGuestItem plan)
 static void print_plan(const CommandContext *cmd, ImportGuestItem plan)
 {
     if (*plan.present)
-        cmd_print_line(cmd, "%s is here already, as %s; use --name to import another copy",
-                       plan.was, plan.present);
+        command_print_line(cmd, "%s is here already, as %s; use --name to import another copy",
+                           plan.was, plan.present);
     else if (*plan.task)
-        cmd_print_line(cmd, "%s is being imported already, by task %s", plan.was, plan.task);
+        command_print_line(cmd, "%s is being imported already, by task %s", plan.was,
+                           plan.task);
     else if (*plan.id)
-        cmd_print_line(cmd, "%s -> %s %s", plan.was, plan.id, plan.name);
+        command_print_line(cmd, "%s -> %s %s", plan.was, plan.id, plan.name);
     else
-        cmd_print_line(cmd, "%s", plan.was);
+        command_print_line(cmd, "%s", plan.was);
 
     /* Print the problems that block the import where the user looks first: at the top in a
      * dialog, at the bottom in a terminal. */
@@ -182,17 +183,18 @@ static void print_summary(const CommandContext *cmd, const json_t *plans)
     if (!obstacles)
         advice = "Yes imports.";
     if (obstacles || warnings)
-        cmd_print_line(cmd, "%zu obstacle%s, %zu warning%s. %s\n", obstacles,
-                       obstacles == 1 ? "" : "s", warnings, warnings == 1 ? "" : "s", advice);
+        command_print_line(cmd, "%zu obstacle%s, %zu warning%s. %s\n", obstacles,
+                           obstacles == 1 ? "" : "s", warnings, warnings == 1 ? "" : "s",
+                           advice);
 }
 
 void import_plan_print(const CommandContext *cmd, const json_t *plans)
 {
     if (prompts_are_shown_in_tui_dialog())
         print_summary(cmd, plans);
-    WIRE_EACH (import_guest_item, plan, cmd_is_human_output(cmd) ? plans : NULL) {
+    WIRE_EACH (import_guest_item, plan, command_is_human_output(cmd) ? plans : NULL) {
         if (EACH_INDEX(plan) > 0)
-            cmd_print_line(cmd, "%s", "");
+            command_print_line(cmd, "%s", "");
         print_plan(cmd, plan);
     }
 }
@@ -293,7 +295,7 @@ static void set_param_from_answer(json_t *params, const char *parameter, const c
     if (is_set && g_str_equal(text, "-"))
         (void)json_object_del(params, parameter);
     else if (failure)
-        cmd_print_notice("%s", failure->message);
+        command_print_notice("%s", failure->message);
     else if (old && json_is_array(earlier))
         (void)json_array_extend(earlier, value);
     else

@@ -12,18 +12,20 @@ static void print_reply(const CommandContext *cmd, const json_t *reply)
 {
     const GuestLogsResult result = guest_logs_result(reply);
     if (result.skipped)
-        cmd_print_notice("Warning: some output is missing: it came faster than it was read");
+        command_print_notice(
+            "Warning: some output is missing: it came faster than it was read");
     if (!*result.text)
         return;
 
-    if (cmd_is_human_output(cmd)) {
+    if (command_is_human_output(cmd)) {
         g_autofree char *text = wire_text_sanitize(result.text, -1, TRUE);
-        (void)cmd_print_text(cmd, text);
+        (void)command_print_text(cmd, text);
         return;
     }
 
     g_autofree char *json = json_dumps(reply, JSON_COMPACT);
-    (void)cmd_print_line(cmd, "%s%s", cmd->options->format == OUTPUT_YAML ? "- " : "", json);
+    (void)command_print_line(cmd, "%s%s", cmd->options->format == OUTPUT_YAML ? "- " : "",
+                             json);
 }
 
 static gboolean follow_output(const CommandContext *cmd, Connection *connection, json_t *first,
@@ -34,13 +36,13 @@ static gboolean follow_output(const CommandContext *cmd, Connection *connection,
         if (!client_sleep(cmd->client, FOLLOW_PAUSE, NULL))
             return TRUE;
 
-        json_t *params = cmd_params_for_method(cmd, cmd->method);
+        json_t *params = command_params_for_method(cmd, cmd->method);
         (void)json_object_del(params, "lines");
         wire_set_string(params, "cursor", guest_logs_result(reply).cursor);
 
         g_autoptr(GError) failure = NULL;
         wire_json_unref_and_set(
-            &reply, cmd_send_rpc(cmd, connection, cmd->method->name, params, &failure));
+            &reply, command_send_rpc(cmd, connection, cmd->method->name, params, &failure));
         if (g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_CANCELLED))
             return TRUE;
         if (!reply)
@@ -52,16 +54,16 @@ static gboolean follow_output(const CommandContext *cmd, Connection *connection,
     return TRUE;
 }
 
-gboolean cmd_guest_logs(const CommandContext *cmd, GError **error)
+gboolean command_guest_logs(const CommandContext *cmd, GError **error)
 {
     Connection *connection = NULL;
-    g_autoptr(json_t) reply = cmd_call_method(cmd, &connection, error);
+    g_autoptr(json_t) reply = command_call_method(cmd, &connection, error);
     if (!reply)
         return FALSE;
 
     const gboolean follows = logs_arguments(cmd->params).follow;
-    if (!follows && !cmd_is_human_output(cmd))
-        return cmd_print_result(cmd, reply);
+    if (!follows && !command_is_human_output(cmd))
+        return command_print_result(cmd, reply);
 
     print_reply(cmd, reply);
     if (!follows || !guest_logs_result(reply).running)

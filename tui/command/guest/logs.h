@@ -7,4 +7,4 @@
 #define GUEST_LOGS(X) X(BOOLEAN, follow, .help = "keep printing until the container stops")
 WIRE_STRUCT(LogsArguments, logs_arguments, GUEST_LOGS)
 
-CommandFunction cmd_guest_logs;
+CommandFunction command_guest_logs;

@@ -20,12 +20,12 @@ static json_t *run_task(const CommandContext *cmd, const Migration *migration,
                         const char *method, GError **error)
 {
     g_autoptr(json_t) reply =
-        cmd_send_rpc(cmd, migration->connection, method,
-                     guest_migrate_params_json(&migration->params), error);
+        command_send_rpc(cmd, migration->connection, method,
+                         guest_migrate_params_json(&migration->params), error);
     if (!reply)
         return NULL;
-    return cli_await_task(cmd, migration->connection, task_reply(reply).task,
-                          migration->params.guest, error);
+    return command_await_task(cmd, migration->connection, task_reply(reply).task,
+                              migration->params.guest, error);
 }
 
 /* Finds the guest's node, requests a migration plan there, and appends it to `plans`. */
@@ -36,7 +36,7 @@ static gboolean plan_guest_migration(const CommandContext *cmd, Migration *migra
     CommandContext one = *cmd;
     one.params = params;
     one.connection = migration->connection;
-    migration->connection = cmd_find_connection(&one, error);
+    migration->connection = command_find_connection(&one, error);
 
     g_autoptr(json_t) task = run_task(cmd, migration, "guest.plan", error);
     if (task)
@@ -86,10 +86,10 @@ guint migrate_print_plans(const CommandContext *cmd, const json_t *plans, gboole
     }
 
     g_autofree char *clean = text_sanitize(text->str);
-    if (cmd_is_human_output(cmd))
-        cmd_print_text(cmd, clean);
+    if (command_is_human_output(cmd))
+        command_print_text(cmd, clean);
     else if (plan_only)
-        cmd_print_result(cmd, plans);
+        command_print_result(cmd, plans);
     if (plan_only && obstacles)
         *cmd->status = 1;
     return obstacles;
@@ -99,8 +99,9 @@ gboolean migrate_fail_with_obstacles(const CommandContext *cmd, guint obstacles,
 {
     return wire_fail(error, WIRE_ERROR_STATE, "nothing was moved: %u obstacle%s in the way, %s",
                      obstacles, obstacles == 1 ? " is" : "s are",
-                     cmd_is_human_output(cmd) ? "see above and --plan"
-                                              : "repeat the command with --plan for details");
+                     command_is_human_output(cmd)
+                         ? "see above and --plan"
+                         : "repeat the command with --plan for details");
 }
 
 static gboolean migrate_all(const CommandContext *cmd, const Migration *migrations,
@@ -113,16 +114,16 @@ static gboolean migrate_all(const CommandContext *cmd, const Migration *migratio
         if (!ended)
             return FALSE;
 
-        if (cmd_is_human_output(cmd))
-            cmd_print_line(cmd, "%s is on %s", WIRE_OR(plan, name, "?"),
-                           WIRE_OR(plan, node, "?"));
-        cmd_print_task_result_notes(task_result_of(ended));
+        if (command_is_human_output(cmd))
+            command_print_line(cmd, "%s is on %s", WIRE_OR(plan, name, "?"),
+                               WIRE_OR(plan, node, "?"));
+        command_print_task_result_notes(task_result_of(ended));
         json_array_append_new(rows, ended);
     }
-    return cmd_is_human_output(cmd) || cmd_print_result(cmd, rows);
+    return command_is_human_output(cmd) || command_print_result(cmd, rows);
 }
 
-gboolean cmd_guest_migrate(const CommandContext *cmd, GError **error)
+gboolean command_guest_migrate(const CommandContext *cmd, GError **error)
 {
     MigrateArguments given = migrate_arguments(cmd->params);
     GuestMigrateParams params = guest_migrate_params(cmd->params);
@@ -146,7 +147,7 @@ gboolean cmd_guest_migrate(const CommandContext *cmd, GError **error)
         *migration = (Migration){params, guest->connection};
         migration->params.guest = guest->id;
         if (!guest->named && g_strcmp0(guest->node, params.node) == 0)
-            cmd_print_notice("%s is on %s already", guest->name, params.node);
+            command_print_notice("%s is on %s already", guest->name, params.node);
         else if (!plan_guest_migration(cmd, migration, plans, error))
             return FALSE;
     }
@@ -156,7 +157,7 @@ gboolean cmd_guest_migrate(const CommandContext *cmd, GError **error)
         return TRUE;
     if (obstacles)
         return migrate_fail_with_obstacles(cmd, obstacles, error);
-    if (!cli_ask_to_continue(cmd, "moved", error))
+    if (!command_ask_to_continue(cmd, "moved", error))
         return FALSE;
 
     return migrate_all(cmd, migrations, plans, error);

@@ -21,7 +21,7 @@ static const CommandColumn total_columns[] = {
 
 static gboolean shows_totals(const CommandContext *cmd)
 {
-    return cmd_is_human_output(cmd) && (output_is_wide() || isatty(STDOUT_FILENO));
+    return command_is_human_output(cmd) && (output_is_wide() || isatty(STDOUT_FILENO));
 }
 
 /* Returns a new array with the rows of one of the two commands. */
@@ -29,7 +29,7 @@ static json_t *query_rows(CommandContext cmd, const char *verb)
 {
     cmd.command = command_find("pool", verb);
     cmd.method = command_find_rpc_method(cmd.command);
-    return cmd_query_all_nodes(&cmd);
+    return command_query_all_nodes(&cmd);
 }
 
 static json_t *query_usage(const CommandContext *cmd, GError **error)
@@ -54,10 +54,10 @@ static void add_totals(json_t *pool, const json_t *usage)
     }
 }
 
-gboolean cmd_pool_list(const CommandContext *cmd, GError **error)
+gboolean command_pool_list(const CommandContext *cmd, GError **error)
 {
     if (!shows_totals(cmd))
-        return cmd_list_rows_from_given_nodes(cmd, error);
+        return command_list_rows_from_given_nodes(cmd, error);
 
     g_autoptr(json_t) pools = query_rows(*cmd, "ls");
     if (json_array_size(pools) == 0 && *cmd->status != 0)
@@ -69,14 +69,14 @@ gboolean cmd_pool_list(const CommandContext *cmd, GError **error)
     optional.status = &usage_status;
     g_autoptr(json_t) usage = query_usage(&optional, NULL);
     if (!usage || usage_status != 0)
-        cmd_print_notice("warning: the sums lack the nodes that did not answer");
+        command_print_notice("warning: the sums lack the nodes that did not answer");
 
     JSON_EACH (pool, pools)
         add_totals(pool, usage);
-    return cmd_print_table(cmd, list_columns, pools);
+    return command_print_table(cmd, list_columns, pools);
 }
 
-gboolean cmd_pool_usage(const CommandContext *cmd, GError **error)
+gboolean command_pool_usage(const CommandContext *cmd, GError **error)
 {
     g_autoptr(json_t) pools = shows_totals(cmd) ? query_rows(*cmd, "ls") : NULL;
     g_autoptr(json_t) usage = query_usage(cmd, error);
@@ -85,7 +85,7 @@ gboolean cmd_pool_usage(const CommandContext *cmd, GError **error)
     if (json_array_size(usage) == 0 && *cmd->status != 0)
         return TRUE;
     if (!pools)
-        return cmd_print_result(cmd, usage);
+        return command_print_result(cmd, usage);
 
     g_autoptr(json_t) totals = json_array();
     const char *only = pool_usage_params(cmd->params).pool;
@@ -96,7 +96,7 @@ gboolean cmd_pool_usage(const CommandContext *cmd, GError **error)
         json_array_append(totals, pool);
     }
 
-    cmd_print_result(cmd, usage);
-    cmd_print_text(cmd, "\n");
-    return cmd_print_table(cmd, total_columns, totals);
+    command_print_result(cmd, usage);
+    command_print_text(cmd, "\n");
+    return command_print_table(cmd, total_columns, totals);
 }

@@ -33,7 +33,7 @@ static void on_resized(int rows, int columns, gpointer user)
 static gboolean collect_exit_status(const CommandContext *cmd, Connection *connection,
                                     const json_t *answer, gboolean program, GError **error)
 {
-    g_autoptr(json_t) ended = cmd_await_stream_end(cmd, connection, answer, error);
+    g_autoptr(json_t) ended = command_await_stream_end(cmd, connection, answer, error);
     const StreamWaitResult end = stream_wait_result(ended);
     if (ended && program && !end.given.exit)
         return wire_fail(error, WIRE_ERROR_FAILED, "the program's exit status is unknown");
@@ -41,23 +41,23 @@ static gboolean collect_exit_status(const CommandContext *cmd, Connection *conne
     return ended != NULL;
 }
 
-gboolean cmd_console(const CommandContext *cmd, GError **error)
+gboolean command_console(const CommandContext *cmd, GError **error)
 {
     if (!isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO))
         return wire_fail(
             error, WIRE_ERROR_PARAMS,
             "guest console and guest shell need a terminal; in scripts, use guest exec");
 
-    Connection *connection = cmd_find_connection(cmd, error);
+    Connection *connection = command_find_connection(cmd, error);
     GuestConsoleParams params = guest_console_params(cmd->params);
     int rows, columns;
     terminal_size(&rows, &columns);
     params.rows = WIRE_OR(params, rows, rows);
     params.columns = WIRE_OR(params, columns, columns);
 
-    g_autoptr(json_t) answer = cmd_send_rpc(cmd, connection, cmd->method->name,
-                                            guest_console_params_json(&params), error);
-    int descriptor = cmd_open_stream(connection, answer, error);
+    g_autoptr(json_t) answer = command_send_rpc(cmd, connection, cmd->method->name,
+                                                guest_console_params_json(&params), error);
+    int descriptor = command_open_stream(connection, answer, error);
     if (descriptor < 0)
         return FALSE;
 
@@ -73,11 +73,11 @@ gboolean cmd_console(const CommandContext *cmd, GError **error)
     return left || collect_exit_status(cmd, connection, answer, FALSE, error);
 }
 
-gboolean cmd_exec(const CommandContext *cmd, GError **error)
+gboolean command_exec(const CommandContext *cmd, GError **error)
 {
     Connection *connection;
-    g_autoptr(json_t) answer = cmd_call_method(cmd, &connection, error);
-    int descriptor = cmd_open_stream(connection, answer, error);
+    g_autoptr(json_t) answer = command_call_method(cmd, &connection, error);
+    int descriptor = command_open_stream(connection, answer, error);
     TerminalOptions options = {.no_input = exec_arguments(cmd->params).no_input};
     gboolean unread = FALSE;
     return descriptor >= 0 &&
@@ -142,13 +142,13 @@ static gboolean show_vm_display_in_terminal(const CommandContext *cmd, int scree
     return ok;
 }
 
-gboolean cmd_guest_view_display(const CommandContext *cmd, GError **error)
+gboolean command_guest_view_display(const CommandContext *cmd, GError **error)
 {
     if (!isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO))
         return wire_fail(error, WIRE_ERROR_PARAMS,
                          "guest view needs a terminal; 'gantry guest screenshot' makes a file");
     Connection *connection;
-    g_autoptr(json_t) answer = cmd_call_method(cmd, &connection, error);
-    g_auto(Descriptor) screen = cmd_open_stream(connection, answer, error);
+    g_autoptr(json_t) answer = command_call_method(cmd, &connection, error);
+    g_auto(Descriptor) screen = command_open_stream(connection, answer, error);
     return screen >= 0 && show_vm_display_in_terminal(cmd, screen, error);
 }

@@ -13,7 +13,7 @@ enum { RELEASE_SECONDS = 30, POLL_US = 200000 };
 static Connection *connect_to_former_node(const CommandContext *cmd, Connection *taker,
                                           const char *node)
 {
-    g_autoptr(json_t) status = cli_call_rpc(cmd, taker, "cluster.status", NULL, NULL);
+    g_autoptr(json_t) status = command_call_rpc(cmd, taker, "cluster.status", NULL, NULL);
     const MemberItem former =
         member_item(wire_array_find(cluster_status_result(status).nodes, "name", node));
     if (!former.member || former.local)
@@ -39,20 +39,20 @@ static void await_release(const CommandContext *cmd, Connection *taker, GuestTak
 
     const GuestShowParams show = {.guest = params.guest, .brief = true};
     g_autoptr(json_t) taken =
-        cli_call_rpc(cmd, taker, "guest.show", guest_show_params_json(&show), NULL);
+        command_call_rpc(cmd, taker, "guest.show", guest_show_params_json(&show), NULL);
     const char *native = guest_item(taken).native;
     if (!native)
         return;
 
     Waiter waiter = waiter_with_retry_timeout(NULL, RELEASE_SECONDS, POLL_US);
     do {
-        g_autoptr(json_t) list = cli_call_rpc(cmd, former, "guest.list", NULL, NULL);
+        g_autoptr(json_t) list = command_call_rpc(cmd, former, "guest.list", NULL, NULL);
         if (!wire_array_find(guest_list_result(list).guests, "native", native))
             return;
     } while (wait_before_retry(&waiter));
 
-    cmd_print_notice("warning: %s still lists %s: reach the guest with -H %s", params.confirm,
-                     params.guest, connection_name(taker));
+    command_print_notice("warning: %s still lists %s: reach the guest with -H %s",
+                         params.confirm, params.guest, connection_name(taker));
 }
 
 /* An agent before 0.4.0 would take an application container, and then fail to start it. */
@@ -64,7 +64,7 @@ static gboolean check_taker_has_init(const CommandContext *cmd, Connection *take
 
     const GuestShowParams show = {.guest = guest_take_params(cmd->params).guest};
     g_autoptr(json_t) definition =
-        cli_call_rpc(cmd, taker, "guest.definition", guest_show_params_json(&show), NULL);
+        command_call_rpc(cmd, taker, "guest.definition", guest_show_params_json(&show), NULL);
     if (!strstr(wire_get_string(definition, "text", ""), "\n# gantry.application:"))
         return TRUE;
 
@@ -74,20 +74,20 @@ static gboolean check_taker_has_init(const CommandContext *cmd, Connection *take
                      connection_name(taker), show.guest);
 }
 
-gboolean cmd_guest_take(const CommandContext *cmd, GError **error)
+gboolean command_guest_take(const CommandContext *cmd, GError **error)
 {
-    if (!cmd_confirm_by_typing_name(cmd, error))
+    if (!command_confirm_by_typing_name(cmd, error))
         return FALSE;
 
-    Connection *taker = cmd_find_connection(cmd, error);
+    Connection *taker = command_find_connection(cmd, error);
     if (!taker)
         return FALSE;
     if (!check_taker_has_init(cmd, taker, error))
         return FALSE;
 
     g_autoptr(json_t) reply =
-        cmd_call_with_command_params(cmd, taker, cmd->method->name, error);
-    if (!cmd_await_and_print_result(cmd, taker, reply, error))
+        command_call_with_command_params(cmd, taker, cmd->method->name, error);
+    if (!command_await_and_print_result(cmd, taker, reply, error))
         return FALSE;
 
     const GuestTakeParams params = guest_take_params(cmd->params);

@@ -3,4 +3,4 @@
 
 #include "tui/command/context.h"
 
-CommandFunction cmd_guest_take;
+CommandFunction command_guest_take;

@@ -19,9 +19,9 @@ static void advise_virtio(const CommandContext *cmd, Connection *connection)
 {
     g_autoptr(GError) error = NULL;
     g_autoptr(json_t) reply =
-        cmd_call_with_command_params(cmd, connection, "guest.spec", &error);
+        command_call_with_command_params(cmd, connection, "guest.spec", &error);
     if (!reply) {
-        cmd_print_warning("disk buses and NIC models were not checked: %s", error->message);
+        command_print_warning("disk buses and NIC models were not checked: %s", error->message);
         return;
     }
 
@@ -36,42 +36,43 @@ static void advise_virtio(const CommandContext *cmd, Connection *connection)
     if (!slow->len)
         return;
 
-    (void)cmd_print_line(cmd, "Slower than VirtIO, and not changed by tuning: %s.", slow->str);
-    (void)cmd_print_line(cmd, "Once the guest has VirtIO drivers, attach disks with --bus "
-                              "scsi, and give NICs --model virtio.");
+    (void)command_print_line(cmd, "Slower than VirtIO, and not changed by tuning: %s.",
+                             slow->str);
+    (void)command_print_line(cmd, "Once the guest has VirtIO drivers, attach disks with --bus "
+                                  "scsi, and give NICs --model virtio.");
 }
 
-gboolean cmd_guest_tune(const CommandContext *cmd, GError **error)
+gboolean command_guest_tune(const CommandContext *cmd, GError **error)
 {
     const GuestTuneParams params = guest_tune_params(cmd->params);
-    if (!params.plan && !cmd_is_human_output(cmd))
-        return cmd_run_method(cmd, error);
+    if (!params.plan && !command_is_human_output(cmd))
+        return command_run_method(cmd, error);
 
-    Connection *connection = cmd_find_connection(cmd, error);
+    Connection *connection = command_find_connection(cmd, error);
     if (!connection)
         return FALSE;
 
-    json_t *query = cmd_params_for_method(cmd, cmd->method);
+    json_t *query = command_params_for_method(cmd, cmd->method);
     json_object_set_new(query, "plan", json_true());
     g_autoptr(json_t) plan = upgrade_run_task(cmd, connection, cmd->method->name, query, error);
     if (!plan)
         return FALSE;
-    if (!cmd_is_human_output(cmd))
-        return cmd_print_result(cmd, plan);
+    if (!command_is_human_output(cmd))
+        return command_print_result(cmd, plan);
 
     advise_virtio(cmd, connection);
 
     const json_t *changes = json_object_get(plan, "changes");
     if (json_array_size(changes) == 0)
-        return cmd_print_line(cmd, "%s is tuned already.", params.guest);
+        return command_print_line(cmd, "%s is tuned already.", params.guest);
 
-    (void)cmd_print_line(cmd, "From its next start on, %s", params.guest);
+    (void)command_print_line(cmd, "From its next start on, %s", params.guest);
     WIRE_EACH (tune_change, one, changes)
-        (void)cmd_print_line(cmd, "  %s (%s)", one.change, one.setting);
+        (void)command_print_line(cmd, "  %s (%s)", one.change, one.setting);
     if (params.plan)
-        return cmd_print_line(cmd, "This is the plan: nothing was changed.");
+        return command_print_line(cmd, "This is the plan: nothing was changed.");
 
-    if (ask_can_prompt_user() && !cli_ask_to_continue(cmd, "changed", error))
+    if (ask_can_prompt_user() && !command_ask_to_continue(cmd, "changed", error))
         return FALSE;
-    return cmd_run_method(cmd, error);
+    return command_run_method(cmd, error);
 }

@@ -3,4 +3,4 @@
 
 #include "tui/command/context.h"
 
-CommandFunction cmd_guest_tune;
+CommandFunction command_guest_tune;

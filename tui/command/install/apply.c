@@ -20,7 +20,7 @@ static const char *get_probed_host_fact(const Machine *machine, const char *key)
 static void add_host_install_warning(Machine *machine, const char *text)
 {
     plan_warn(machine->plan, "%s", text);
-    cmd_print_notice("%s: Warning: %s", machine->plan->host, text);
+    command_print_notice("%s: Warning: %s", machine->plan->host, text);
 }
 
 /* Retries the step until it succeeds, fails permanently, or RETRY_TIMEOUT runs out. */
@@ -63,7 +63,8 @@ static json_t *call_agent(const Install *install, Machine *machine, const char *
                           json_t *params, GError **error)
 {
     gboolean connected = connect_to_gantryd_on_machine(install, machine, error);
-    return cli_call_rpc(install->cmd, connected ? machine->agent : NULL, method, params, error);
+    return command_call_rpc(install->cmd, connected ? machine->agent : NULL, method, params,
+                            error);
 }
 
 static gboolean is_quorate(const Install *install, Machine *machine, GError **error)
@@ -71,7 +72,7 @@ static gboolean is_quorate(const Install *install, Machine *machine, GError **er
     g_autoptr(json_t) status = call_agent(install, machine, "cluster.status", NULL, error);
     if (!status)
         return FALSE;
-    if (!cli_check_node_is_quorate(machine->agent, status, error))
+    if (!command_check_node_is_quorate(machine->agent, status, error))
         return FALSE;
 
     JSON_EACH (node, json_object_get(status, "nodes")) {
@@ -202,8 +203,8 @@ static gboolean create_cluster(const Install *install, Machine *machine, GError 
 
     if (!run_with_retry(connect_to_gantryd_on_machine, install, machine, error))
         return FALSE;
-    if (!cli_run_task(install->cmd, machine->agent, "cluster.create",
-                      cluster_create_params_json(&params), error))
+    if (!command_run_task(install->cmd, machine->agent, "cluster.create",
+                          cluster_create_params_json(&params), error))
         return FALSE;
     return run_with_retry(is_quorate, install, machine, error);
 }
@@ -302,7 +303,7 @@ static void run_install_step_on_machines(const Install *install, PlanStep step,
     PTR_EACH (Machine, machine, install->machines) {
         if (!steps[step].start || !machine->plan->steps[step])
             continue;
-        cli_print_text(install->cmd, "%s: %s\n", machine->plan->host, steps[step].doing);
+        command_print_prose(install->cmd, "%s: %s\n", machine->plan->host, steps[step].doing);
         steps[step].start(machine);
     }
 
@@ -314,7 +315,8 @@ static void run_install_step_on_machines(const Install *install, PlanStep step,
             continue;
 
         if (!steps[step].start)
-            cli_print_text(install->cmd, "%s: %s\n", machine->plan->host, steps[step].doing);
+            command_print_prose(install->cmd, "%s: %s\n", machine->plan->host,
+                                steps[step].doing);
         gboolean ok = steps[step].run(install, machine, &error);
         machine->plan->states[step] = ok ? STEP_DONE : STEP_FAILED;
         if (!ok)

@@ -14,7 +14,7 @@
 
 enum { OUTPUT_MAX = 1 << 20, REBOOT_SECONDS = 60 };
 
-gboolean cmd_installer_check(const CommandContext *cmd, GError **error)
+gboolean command_installer_check(const CommandContext *cmd, GError **error)
 {
     const char *file = installer_check_arguments(cmd->params).file;
     g_autoptr(ConfNode) answers = conf_answers_load(file, error);
@@ -24,11 +24,12 @@ gboolean cmd_installer_check(const CommandContext *cmd, GError **error)
     const ConfNode *network = conf_member(answers, "network");
     const gboolean dhcp = g_str_equal(conf_string(network, "address"), "dhcp");
     if (!dhcp && conf_length(conf_member(network, "dns")) == 0)
-        cmd_print_notice("warning: without network.dns, the node cannot look up time servers "
-                         "or package sources");
+        command_print_notice(
+            "warning: without network.dns, the node cannot look up time servers "
+            "or package sources");
 
     const char *name = conf_string(answers, "name");
-    return cli_print_text_or_data(
+    return command_print_prose_or_data(
         cmd, json_pack("{s:s}", "name", name),
         "The answers for %s are valid. Disks and ports are checked on the machine.\n", name);
 }
@@ -111,9 +112,9 @@ static gboolean print_disks(const CommandContext *cmd, GError **error)
     if (!items)
         return FALSE;
 
-    if (!cmd_is_human_output(cmd))
-        return cmd_print_result(cmd, items);
-    return cmd_print_table(cmd, columns, items);
+    if (!command_is_human_output(cmd))
+        return command_print_result(cmd, items);
+    return command_print_table(cmd, columns, items);
 }
 
 /* The content needs room too. A label keeps its name and size, and the serial number's end. */
@@ -185,9 +186,9 @@ static gboolean confirm_plan(const CommandContext *cmd, Choice *choice, GError *
         return FALSE;
 
     for (;;) {
-        cli_print_text(cmd, "%s", plan->str);
+        command_print_prose(cmd, "%s", plan->str);
         if (!prompts_are_shown_in_tui_dialog())
-            return cli_ask_to_continue(cmd, "changed", error);
+            return command_ask_to_continue(cmd, "changed", error);
 
         const AskAnswer answer =
             ask_yes_no_or_change("All data on the disks marked ERASE is lost. Install?", TRUE);
@@ -203,16 +204,17 @@ static gboolean offer_restart(const CommandContext *cmd, GError **error)
 {
     static const char *const reboot[] = {"systemctl", "--no-block", "reboot", NULL};
 
-    cli_print_text(cmd, "The installation is complete. After the restart, remove the medium. "
+    command_print_prose(cmd,
+                        "The installation is complete. After the restart, remove the medium. "
                         "Then log in, and create or join a cluster in Set up.\n");
     if (ask_yes_no_or_change("Restart now?", FALSE) == ASK_YES)
         return program_run(reboot, REBOOT_SECONDS, NULL, error);
 
-    cli_print_text(cmd, "Installed. Further changes here do not reach the new node.\n");
+    command_print_prose(cmd, "Installed. Further changes here do not reach the new node.\n");
     return TRUE;
 }
 
-gboolean cmd_installer_run(const CommandContext *cmd, GError **error)
+gboolean command_installer_run(const CommandContext *cmd, GError **error)
 {
     PTR_EACH (const char, target, cmd->options->targets)
         if (!text_is_any(target, "local", "unix:" TARGET_LOCAL_SOCKET))
@@ -239,6 +241,6 @@ gboolean cmd_installer_run(const CommandContext *cmd, GError **error)
 
     if (prompts_are_shown_in_tui_dialog())
         return offer_restart(cmd, error);
-    return cli_print_text_or_data(cmd, json_object(),
-                                  "The installation is complete. Restart the machine.\n");
+    return command_print_prose_or_data(cmd, json_object(),
+                                       "The installation is complete. Restart the machine.\n");
 }

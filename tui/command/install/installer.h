@@ -17,4 +17,4 @@ WIRE_STRUCT(InstallerCheckArguments, installer_check_arguments, INSTALLER_CHECK)
 WIRE_STRUCT(InstallerRunArguments, installer_run_arguments, INSTALLER_RUN)
 /* clang-format on */
 
-CommandFunction cmd_installer_check, cmd_installer_run;
+CommandFunction command_installer_check, command_installer_run;

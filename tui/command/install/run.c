@@ -228,7 +228,7 @@ static void print_install_plan(const Install *install)
     SPLIT_EACH (line, g_strchomp(text), "\n") {
         g_auto(GStrv) parts = text_wrap(line, PLAN_COLUMNS);
         g_autofree char *wrapped = g_strjoinv("\n    ", parts);
-        cli_print_text(install->cmd, "%s\n", wrapped);
+        command_print_prose(install->cmd, "%s\n", wrapped);
     }
 }
 
@@ -246,20 +246,20 @@ static gboolean confirm_and_apply_install(const Install *install, GError **error
     if (install->arguments.plan || !plan_count_steps(plan))
         return TRUE;
 
-    if (!cli_ask_to_continue(cmd, "changed", error))
+    if (!command_ask_to_continue(cmd, "changed", error))
         return FALSE;
-    cli_print_text(cmd, "\n");
+    command_print_prose(cmd, "\n");
     if (!install_apply_plan(install, error))
         return FALSE;
 
     const char *first = ((const HostInstallPlan *)plan->machines->pdata[0])->host;
-    cli_print_text(
+    command_print_prose(
         cmd,
         "\nDone. To open the console, or to make a guest:\n  gantry %s\n  gantry -H %s vm "
         "create web --image debian-13 --password - --start\n",
         first, first);
     if (g_strcmp0(plan->wanted_bridge, "none") == 0)
-        cli_print_text(
+        command_print_prose(
             cmd,
             "Without a bridge, guests first need a network:\n  gantry -H %s vnet add lan "
             "--subnet 10.9.0.0/24 --nat\n",
@@ -267,7 +267,7 @@ static gboolean confirm_and_apply_install(const Install *install, GError **error
     return TRUE;
 }
 
-gboolean cmd_install(const CommandContext *cmd, GError **error)
+gboolean command_install(const CommandContext *cmd, GError **error)
 {
     g_autoptr(Plan) plan = plan_new_installation();
     g_autoptr(GPtrArray) machines = g_ptr_array_new_with_free_func(install_host_free);
@@ -287,10 +287,10 @@ gboolean cmd_install(const CommandContext *cmd, GError **error)
     g_autoptr(GError) failure = NULL;
     gboolean ok = confirm_and_apply_install(&install, &failure);
 
-    if (!cmd_is_human_output(cmd)) {
+    if (!command_is_human_output(cmd)) {
         g_autoptr(json_t) result = plan_install_steps_to_json(plan);
         wire_set_string(result, "error", ok ? NULL : failure->message);
-        cmd_print_result(cmd, result);
+        command_print_result(cmd, result);
     }
 
     if (!ok)

@@ -49,9 +49,9 @@ Connection *firewall_get_node_rpc_connection(const CommandContext *cmd, const ch
 
 json_t *firewall_fetch_rules(const CommandContext *cmd, const char *target, GError **error)
 {
-    return cmd_send_rpc(cmd, firewall_get_node_rpc_connection(cmd, NULL, error),
-                        "firewall.list",
-                        firewall_list_params_json(&(FirewallListParams){target}), error);
+    return command_send_rpc(cmd, firewall_get_node_rpc_connection(cmd, NULL, error),
+                            "firewall.list",
+                            firewall_list_params_json(&(FirewallListParams){target}), error);
 }
 
 /* ---- the trial ---- */
@@ -63,7 +63,8 @@ WIRE_STRUCT(Trial, trial_of, TRIAL)
 /* Returns a new reference to the node's unconfirmed firewall change, or JSON null if none. */
 static json_t *fetch_trial(const CommandContext *cmd, Connection *connection, GError **error)
 {
-    g_autoptr(json_t) status = cli_call_rpc(cmd, connection, "firewall.status", NULL, error);
+    g_autoptr(json_t) status =
+        command_call_rpc(cmd, connection, "firewall.status", NULL, error);
     return json_incref(json_object_get(status, "trial"));
 }
 
@@ -122,7 +123,7 @@ static gboolean ask_whether_login_still_works(const CommandContext *cmd, const T
                          "the new rules are undone in %d s, unless you log in again and run "
                          "'gantry firewall confirm'",
                          (int)trial->left);
-    return cmd_ask_yes_no(cmd, question, (int)trial->left) ||
+    return command_ask_yes_no(cmd, question, (int)trial->left) ||
            wire_fail(error, WIRE_ERROR_CANCELLED,
                      "the firewall change was not confirmed at this prompt");
 }
@@ -173,8 +174,8 @@ static gboolean revert_change(const CommandContext *cmd, Connection *connection,
         return wire_pass(error, failure);
     (void)client_clear_interrupt(cmd->client);
     g_autoptr(json_t) done =
-        cmd_send_rpc(cmd, connection, "firewall.revert",
-                     firewall_revert_params_json(&(FirewallRevertParams){trial->id}), NULL);
+        command_send_rpc(cmd, connection, "firewall.revert",
+                         firewall_revert_params_json(&(FirewallRevertParams){trial->id}), NULL);
     return wire_fail(error, code, "%s: %s%s", (*failure)->message,
                      done ? "the earlier rules are back"
                           : "the earlier rules are restored automatically, unless the change "
@@ -218,18 +219,19 @@ static gboolean confirm_firewall_change(const CommandContext *cmd, Connection *c
     return TRUE;
 }
 
-gboolean cmd_firewall_confirm(const CommandContext *cmd, GError **error)
+gboolean command_firewall_confirm(const CommandContext *cmd, GError **error)
 {
     return confirm_firewall_change(cmd, firewall_get_node_rpc_connection(cmd, NULL, error),
                                    error) &&
-           cli_print_text_or_data(cmd, json_object(), "the new rules of the firewall stay\n");
+           command_print_prose_or_data(cmd, json_object(),
+                                       "the new rules of the firewall stay\n");
 }
 
 /* ---- joining nodes ---- */
 
 gboolean firewall_is_enabled_on_node(const CommandContext *cmd, Connection *connection)
 {
-    g_autoptr(json_t) status = cli_call_rpc(cmd, connection, "firewall.status", NULL, NULL);
+    g_autoptr(json_t) status = command_call_rpc(cmd, connection, "firewall.status", NULL, NULL);
     return wire_get_boolean(status, "enabled", FALSE);
 }
 
@@ -276,18 +278,19 @@ static void disable_firewall_on_joined_node(const CommandContext *cmd, Connectio
                                             const char *name, const char *target)
 {
     g_autoptr(GError) failure = NULL;
-    g_autoptr(json_t) done =
-        cli_call_rpc(cmd, member, "firewall.disable",
-                     firewall_disable_params_json(&(FirewallDisableParams){target}), &failure);
+    g_autoptr(json_t) done = command_call_rpc(
+        cmd, member, "firewall.disable",
+        firewall_disable_params_json(&(FirewallDisableParams){target}), &failure);
     if (done)
-        cmd_print_notice(
+        command_print_notice(
             "warning: the cluster's firewall would shut you out of %s, so it is off "
             "there: add a rule for your address, and run 'gantry firewall enable %s'",
             name, target);
     else
-        cmd_print_notice("warning: the cluster's firewall locks you out of %s: from another "
-                         "node, add a rule for your address (%s)",
-                         name, failure->message);
+        command_print_notice(
+            "warning: the cluster's firewall locks you out of %s: from another "
+            "node, add a rule for your address (%s)",
+            name, failure->message);
 }
 
 void firewall_check_access_after_join(const CommandContext *cmd, Connection *member,
@@ -302,7 +305,7 @@ void firewall_check_access_after_join(const CommandContext *cmd, Connection *mem
     g_autoptr(json_t) rules = await_firewall_rules_after_join(cmd, member, target, NULL);
     if (rules && !wire_get_boolean(rules, "enabled", FALSE)) {
         if (filtered)
-            cmd_print_notice(
+            command_print_notice(
                 "warning: node %s is no longer filtered, as it now has the cluster's settings, "
                 "which leave its firewall off: see 'gantry firewall status'",
                 name);
@@ -321,9 +324,10 @@ void firewall_check_access_after_join(const CommandContext *cmd, Connection *mem
     if (!node_accepts_new_connection(cmd, connection))
         disable_firewall_on_joined_node(cmd, member, name, target);
     else if (!applied)
-        cmd_print_notice("warning: the cluster's firewall is not in force on %s yet, and was "
-                         "not tested there: see 'gantry firewall status'",
-                         name);
+        command_print_notice(
+            "warning: the cluster's firewall is not in force on %s yet, and was "
+            "not tested there: see 'gantry firewall status'",
+            name);
 }
 
 /* ---- changes ---- */
@@ -355,9 +359,9 @@ static json_t *change(const CommandContext *cmd, const char *method, json_t *par
     if (!node && !client_connect_other_nodes(cmd->client, error))
         return NULL;
 
-    json_t *answer = cmd_send_rpc(cmd, *connection, method, json_incref(given), error);
+    json_t *answer = command_send_rpc(cmd, *connection, method, json_incref(given), error);
     STRINGS_EACH (warning, changed_of(answer).warnings)
-        cmd_print_notice("warning: %s", warning);
+        command_print_notice("warning: %s", warning);
     return answer;
 }
 
@@ -369,7 +373,7 @@ static gboolean confirm_rules_unless_trial_option(const CommandContext *cmd,
     if (!changed_of(answer).trial)
         return answer != NULL;
     if (firewall_arguments(cmd->params).trial) {
-        cmd_print_notice(
+        command_print_notice(
             "on trial: undone within a minute, unless you run 'gantry firewall confirm'");
         return TRUE;
     }
@@ -378,13 +382,14 @@ static gboolean confirm_rules_unless_trial_option(const CommandContext *cmd,
     return confirm_firewall_change(cmd, connection, error);
 }
 
-gboolean cmd_firewall_change(const CommandContext *cmd, GError **error)
+gboolean command_firewall_change(const CommandContext *cmd, GError **error)
 {
     Connection *connection = NULL;
-    g_autoptr(json_t) answer = change(
-        cmd, cmd->method->name, cmd_params_for_method(cmd, cmd->method), &connection, error);
+    g_autoptr(json_t) answer =
+        change(cmd, cmd->method->name, command_params_for_method(cmd, cmd->method), &connection,
+               error);
     return confirm_rules_unless_trial_option(cmd, connection, answer, error) &&
-           (cmd_is_human_output(cmd) || cmd_print_result(cmd, answer));
+           (command_is_human_output(cmd) || command_print_result(cmd, answer));
 }
 
 /* Reports an invalid line, and asks whether to edit the file again. */
@@ -400,7 +405,7 @@ static gboolean ask_edit_again(GError **failure)
            wire_fail(failure, WIRE_ERROR_CANCELLED, "nothing was changed");
 }
 
-gboolean cmd_firewall_edit(const CommandContext *cmd, GError **error)
+gboolean command_firewall_edit(const CommandContext *cmd, GError **error)
 {
     Connection *connection = NULL;
     g_autoptr(GError) failure = NULL;
@@ -415,7 +420,7 @@ gboolean cmd_firewall_edit(const CommandContext *cmd, GError **error)
     g_autofree char *text = ask_in_editor(offered, "rules.fw", FILE_MAX, error);
     if (!text)
         return FALSE;
-    if (cmd_report_if_unchanged(*text ? offered : before, text))
+    if (command_report_if_unchanged(*text ? offered : before, text))
         return TRUE;
 
     FirewallImportParams params = {wire_get_string(shown, "target", ""), text,
@@ -434,11 +439,11 @@ gboolean cmd_firewall_edit(const CommandContext *cmd, GError **error)
     }
 
     if (answer && confirm_rules_unless_trial_option(cmd, connection, answer, &failure))
-        return cmd_is_human_output(cmd) || cmd_print_result(cmd, answer);
+        return command_is_human_output(cmd) || command_print_result(cmd, answer);
 
     g_autofree char *kept = edit_save_draft(text, "gantry-rules-XXXXXX.fw");
     if (kept)
-        cmd_print_notice(
+        command_print_notice(
             "your edits are saved: apply them with 'gantry firewall import %s --target %s'",
             kept, params.target);
     return wire_pass(error, &failure);
@@ -557,7 +562,7 @@ static gboolean validate_firewall_files(const CommandContext *cmd, GPtrArray *pa
                              "%s. Nothing is changed; --partial skips such files",
                              failure->message);
 
-        cmd_print_notice("warning: skipped %s", failure->message);
+        command_print_notice("warning: skipped %s", failure->message);
         g_ptr_array_remove_index(paths, i--);
     }
 
@@ -568,7 +573,7 @@ static gboolean validate_firewall_files(const CommandContext *cmd, GPtrArray *pa
 }
 
 /* The cluster and node files are confirmed as one change: each may depend on the others. */
-gboolean cmd_firewall_import(const CommandContext *cmd, GError **error)
+gboolean command_firewall_import(const CommandContext *cmd, GError **error)
 {
     const FirewallArguments arguments = firewall_arguments(cmd->params);
     g_autoptr(GPtrArray) paths = list_firewall_files(arguments.files);
@@ -587,11 +592,11 @@ gboolean cmd_firewall_import(const CommandContext *cmd, GError **error)
         json_t *answer = import_file(cmd, paths->pdata[i], firewall_import_params(cmd->params),
                                      &connection, &failure);
         if (!answer && changed_of(json_array_get(answers, i - 1)).trial && !arguments.trial)
-            json_decref(cmd_send_rpc(cmd, firewall_get_node_rpc_connection(cmd, NULL, NULL),
-                                     "firewall.revert", json_object(), NULL));
+            json_decref(command_send_rpc(cmd, firewall_get_node_rpc_connection(cmd, NULL, NULL),
+                                         "firewall.revert", json_object(), NULL));
         for (guint done = 0; !answer && done < confirmed_count; done++)
-            cmd_print_notice("%s was imported before the failure",
-                             (const char *)paths->pdata[done]);
+            command_print_notice("%s was imported before the failure",
+                                 (const char *)paths->pdata[done]);
         if (!answer)
             return wire_pass(error, &failure);
 
@@ -603,11 +608,11 @@ gboolean cmd_firewall_import(const CommandContext *cmd, GError **error)
         confirmed_count = i + 1;
     }
 
-    if (!cmd_is_human_output(cmd))
-        return cmd_print_result(cmd, answers);
+    if (!command_is_human_output(cmd))
+        return command_print_result(cmd, answers);
     PTR_EACH (const char, path, paths)
-        (void)cmd_print_line(cmd, "%s has the rules of %s",
-                             changed_of(json_array_get(answers, EACH_INDEX(path))).target,
-                             path);
+        (void)command_print_line(cmd, "%s has the rules of %s",
+                                 changed_of(json_array_get(answers, EACH_INDEX(path))).target,
+                                 path);
     return TRUE;
 }

@@ -19,9 +19,10 @@ WIRE_STRUCT(FirewallArguments, firewall_arguments, FIREWALL_FILES)
 WIRE_STRUCT(FollowArguments, follow_arguments, FIREWALL_FOLLOW)
 /* clang-format on */
 
-CommandFunction cmd_firewall_change, cmd_firewall_edit, cmd_firewall_import,
-    cmd_firewall_confirm;
-CommandFunction cmd_firewall_rules, cmd_firewall_show, cmd_firewall_check, cmd_firewall_drops;
+CommandFunction command_firewall_change, command_firewall_edit, command_firewall_import,
+    command_firewall_confirm;
+CommandFunction command_firewall_rules, command_firewall_show, command_firewall_check,
+    command_firewall_drops;
 
 /* Returns the session with that cluster node if it is reachable, else the command's own. */
 Connection *firewall_get_node_rpc_connection(const CommandContext *cmd, const char *node,

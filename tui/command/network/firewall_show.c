@@ -11,7 +11,7 @@ enum { FOLLOW_EVERY = 1000 /* ms */ };
 static void print_firewall_remarks(const json_t *answer)
 {
     JSON_EACH (remark, json_object_get(answer, "remarks"))
-        cmd_print_notice("%s", json_string_value(remark));
+        command_print_notice("%s", json_string_value(remark));
 }
 
 /* ---- rules ---- */
@@ -39,11 +39,11 @@ static json_t *fetch_rules_with_hits(const CommandContext *cmd, GError **error)
         if (node && g_strcmp0(node, name) != 0)
             continue;
 
-        g_autoptr(json_t) there = cmd_call_node(cmd, i, "firewall.list",
-                                                firewall_list_params_json(&params), &failure);
+        g_autoptr(json_t) there = command_call_node(
+            cmd, i, "firewall.list", firewall_list_params_json(&params), &failure);
         if (!there)
-            cmd_print_notice("cannot get a node's firewall rule counters: %s",
-                             failure->message);
+            command_print_notice("cannot get a node's firewall rule counters: %s",
+                                 failure->message);
         firewall_sum_hit_counts(listed, there);
     }
     return g_steal_pointer(&listed);
@@ -57,27 +57,27 @@ static void print_rules(const CommandContext *cmd, const json_t *listed)
     g_autoptr(json_t) rows = json_array();
     g_autofree char *state = firewall_state_text(listed);
     firewall_add_rule_rows(listed, rows);
-    cmd_print_table(cmd, columns, rows);
+    command_print_table(cmd, columns, rows);
 
-    cmd_print_notice("%s", state);
+    command_print_notice("%s", state);
     print_firewall_remarks(listed);
     JSON_EACH (row, rows)
         if (json_object_get(row, "problem"))
-            cmd_print_notice("rule %d is not in force: %s",
-                             (int)wire_get_integer(row, "pos", 0),
-                             wire_get_string(row, "problem", ""));
+            command_print_notice("rule %d is not in force: %s",
+                                 (int)wire_get_integer(row, "pos", 0),
+                                 wire_get_string(row, "problem", ""));
 }
 
-gboolean cmd_firewall_rules(const CommandContext *cmd, GError **error)
+gboolean command_firewall_rules(const CommandContext *cmd, GError **error)
 {
     g_autoptr(json_t) listed = fetch_rules_with_hits(cmd, error);
-    if (!listed || !cmd_is_human_output(cmd))
-        return listed && cmd_print_result(cmd, json_object_get(listed, "rules"));
+    if (!listed || !command_is_human_output(cmd))
+        return listed && command_print_result(cmd, json_object_get(listed, "rules"));
     print_rules(cmd, listed);
     return TRUE;
 }
 
-gboolean cmd_firewall_show(const CommandContext *cmd, GError **error)
+gboolean command_firewall_show(const CommandContext *cmd, GError **error)
 {
     static const CommandColumn options[] = {
         {"option", "OPTION"}, {"value", "VALUE"}, {"help", "MEANING"}, {NULL}};
@@ -88,28 +88,28 @@ gboolean cmd_firewall_show(const CommandContext *cmd, GError **error)
                                           {NULL}};
 
     g_autoptr(json_t) listed = fetch_rules_with_hits(cmd, error), rows = json_array();
-    if (!listed || !cmd_is_human_output(cmd))
-        return listed && cmd_print_result(cmd, listed);
+    if (!listed || !command_is_human_output(cmd))
+        return listed && command_print_result(cmd, listed);
 
-    cmd_print_table(cmd, options, json_object_get(listed, "options"));
+    command_print_table(cmd, options, json_object_get(listed, "options"));
     firewall_add_alias_ipset_group_rows(listed, rows);
-    if (json_array_size(rows) && cmd_print_text(cmd, "\n"))
-        cmd_print_table(cmd, names, rows);
-    (void)cmd_print_text(cmd, "\n");
+    if (json_array_size(rows) && command_print_text(cmd, "\n"))
+        command_print_table(cmd, names, rows);
+    (void)command_print_text(cmd, "\n");
     print_rules(cmd, listed);
     return TRUE;
 }
 
 /* ---- one packet ---- */
 
-gboolean cmd_firewall_check(const CommandContext *cmd, GError **error)
+gboolean command_firewall_check(const CommandContext *cmd, GError **error)
 {
-    g_autoptr(json_t) answer = cmd_call_method(cmd, NULL, error);
-    if (!answer || !cmd_is_human_output(cmd))
-        return answer && cmd_print_result(cmd, answer);
+    g_autoptr(json_t) answer = command_call_method(cmd, NULL, error);
+    if (!answer || !command_is_human_output(cmd))
+        return answer && command_print_result(cmd, answer);
 
     g_autofree char *text = firewall_verdict_text(answer);
-    (void)cmd_print_text(cmd, text);
+    (void)command_print_text(cmd, text);
     print_firewall_remarks(answer);
     return TRUE;
 }
@@ -121,13 +121,13 @@ static json_t *fetch_dropped_packets(const CommandContext *cmd, GError **error)
     g_autoptr(json_t) all = json_array();
     for (guint i = 0; i < client_node_count(cmd->client); i++) {
         g_autoptr(GError) failure = NULL;
-        g_autoptr(json_t) answer = cmd_call_node(
-            cmd, i, cmd->method->name, cmd_params_for_method(cmd, cmd->method), &failure);
+        g_autoptr(json_t) answer = command_call_node(
+            cmd, i, cmd->method->name, command_params_for_method(cmd, cmd->method), &failure);
         if (!answer && (i == 0 || wire_error_code(failure) == WIRE_ERROR_CANCELLED))
             return wire_pass_null(error, &failure);
         if (!answer && !follow_arguments(cmd->params).follow)
-            cmd_print_notice("cannot get a node's log of dropped packets: %s",
-                             failure->message);
+            command_print_notice("cannot get a node's log of dropped packets: %s",
+                                 failure->message);
         (void)json_array_extend(all, json_object_get(answer, "drops"));
     }
     return g_steal_pointer(&all);
@@ -135,10 +135,10 @@ static json_t *fetch_dropped_packets(const CommandContext *cmd, GError **error)
 
 static void print_dropped_packet(const CommandContext *cmd, const json_t *drop)
 {
-    g_autofree char *line = cmd_is_human_output(cmd)
+    g_autofree char *line = command_is_human_output(cmd)
                                 ? output_format_row_as_line(cmd->command->columns, drop)
                                 : json_dumps(drop, WIRE_DUMP);
-    (void)cmd_print_line(cmd, "%s", line);
+    (void)command_print_line(cmd, "%s", line);
 }
 
 /* Prints the drops that are new or have more packets, oldest first. Returns the packet count of
@@ -161,7 +161,7 @@ static json_t *print_newly_dropped_packets(const CommandContext *cmd, const json
     return packets;
 }
 
-gboolean cmd_firewall_drops(const CommandContext *cmd, GError **error)
+gboolean command_firewall_drops(const CommandContext *cmd, GError **error)
 {
     g_autoptr(json_t) seen = NULL;
     g_autoptr(GError) failure = NULL;
@@ -174,7 +174,7 @@ gboolean cmd_firewall_drops(const CommandContext *cmd, GError **error)
         if (!drops)
             break;
         if (!follow_arguments(cmd->params).follow)
-            return cmd_print_result(cmd, drops);
+            return command_print_result(cmd, drops);
         seen = print_newly_dropped_packets(cmd, drops, before);
     } while (!output_is_closed() && client_sleep(cmd->client, FOLLOW_EVERY, &failure));
 

@@ -40,13 +40,13 @@ static void print_network_change_plan(const CommandContext *cmd, Connection *con
     g_autofree char *when = kept && json_object_get(plan, "kept")
                                 ? g_date_time_format(kept, ", as it worked on %F at %R")
                                 : NULL;
-    cli_print_text(cmd, "%s on %s%s:\n\n%s\n",
-                   when ? "The network" : network_name_from_change_plan(cmd, plan),
-                   connection_name(connection), when ? when : "",
-                   wire_get_string(plan, "difference", ""));
+    command_print_prose(cmd, "%s on %s%s:\n\n%s\n",
+                        when ? "The network" : network_name_from_change_plan(cmd, plan),
+                        connection_name(connection), when ? when : "",
+                        wire_get_string(plan, "difference", ""));
     JSON_EACH (warning, json_object_get(plan, "warnings")) {
-        cmd_begin_warning(cmd);
-        cli_print_text(cmd, "Warning: %s\n", json_string_value(warning));
+        command_begin_warning(cmd);
+        command_print_prose(cmd, "Warning: %s\n", json_string_value(warning));
     }
 
     const int seconds = (int)wire_get_integer(plan, "seconds", 0);
@@ -63,7 +63,7 @@ static void print_network_change_plan(const CommandContext *cmd, Connection *con
     else
         g_string_append(text, "--yes also confirms it. This node cannot check whether others "
                               "can still reach it.\n");
-    cli_print_text(cmd, "%s", text->str);
+    command_print_prose(cmd, "%s", text->str);
 }
 
 /* Returns the addresses to reconnect to: NULL for the original one, then the new ones. */
@@ -112,7 +112,7 @@ static TrialState poll_network_trial_state(Trial *trial)
 
     g_autoptr(json_t) task =
         client_call(trial->cmd->client, trial->connection, "task.show",
-                    cmd_build_task_id_params(trial->task), TRIAL_DEADLINE, NULL);
+                    command_build_task_id_params(trial->task), TRIAL_DEADLINE, NULL);
     return json_is_number(json_object_get(task, "ended")) ? TRIAL_OVER : TRIAL_BEGINS;
 }
 
@@ -146,17 +146,18 @@ static void test_new_network(Trial *trial)
     const CommandContext *cmd = trial->cmd;
     g_autoptr(GError) error = NULL;
 
-    cli_print_text(cmd, "\nTesting the gateway, DNS and time:\n");
+    command_print_prose(cmd, "\nTesting the gateway, DNS and time:\n");
     g_autoptr(json_t) result =
         client_call(cmd->client, trial->connection, "network.test", json_object(),
                     (guint)MAX(trial->seconds_left, 1) * 500, &error);
     if (!result)
-        cli_print_text(cmd, "The test did not finish: %s\n", error->message);
+        command_print_prose(cmd, "The test did not finish: %s\n", error->message);
 
     WIRE_EACH (network_check_item, check, network_test_result(result).checks) {
         g_autofree char *target =
             check.given.target ? g_strconcat(check.target, " ", NULL) : g_strdup("");
-        cli_print_text(cmd, "%-7s %-7s %s%s\n", check.state, check.check, target, check.text);
+        command_print_prose(cmd, "%-7s %-7s %s%s\n", check.state, check.check, target,
+                            check.text);
     }
 
     (void)poll_network_trial_state(trial);
@@ -179,10 +180,10 @@ static gboolean ask_to_keep_network_change(const Trial *trial, GError **error)
 
     g_autofree char *question = g_strdup_printf("\n%s %s.\nKeep it? [y/N] (undone in %d s) ",
                                                 name, state, trial->seconds_left);
-    gboolean keep = cmd_ask_yes_no(trial->cmd, question, trial->seconds_left);
-    g_autoptr(json_t) done =
-        cli_call_rpc(trial->cmd, trial->connection, keep ? "network.confirm" : "task.cancel",
-                     cmd_build_task_id_params(trial->task), error);
+    gboolean keep = command_ask_yes_no(trial->cmd, question, trial->seconds_left);
+    g_autoptr(json_t) done = command_call_rpc(trial->cmd, trial->connection,
+                                              keep ? "network.confirm" : "task.cancel",
+                                              command_build_task_id_params(trial->task), error);
     return done != NULL;
 }
 
@@ -199,41 +200,41 @@ static gboolean supervise_network_trial(Trial *trial, GError **error)
     if (open && !ask_to_keep_network_change(trial, &failure) &&
         wire_error_code(failure) != WIRE_ERROR_STATE)
         return wire_pass(error, &failure);
-    if (!cli_await_node_task(trial->cmd, trial->connection, trial->task, error))
+    if (!command_await_node_task(trial->cmd, trial->connection, trial->task, error))
         return FALSE;
     json_t *result = json_pack("{s:s,s:s}", "node", connection_name(trial->connection),
                                "network", trial->network);
-    return cli_print_text_or_data(trial->cmd, result, "the change to %s is confirmed\n",
-                                  trial->network);
+    return command_print_prose_or_data(trial->cmd, result, "the change to %s is confirmed\n",
+                                       trial->network);
 }
 
 static json_t *request_plan(const CommandContext *cmd, Connection *connection, GError **error)
 {
     if (is_setup(cmd))
-        return cli_call_rpc(cmd, connection, "network.setup_plan",
-                            cmd_params_for_method(cmd, cmd->method), error);
+        return command_call_rpc(cmd, connection, "network.setup_plan",
+                                command_params_for_method(cmd, cmd->method), error);
     if (g_str_equal(cmd->command->verb, "restore"))
-        return cli_call_rpc(cmd, connection, "network.restore_plan", NULL, error);
+        return command_call_rpc(cmd, connection, "network.restore_plan", NULL, error);
 
     NetworkPlanParams params = network_plan_params(cmd->params);
     params.act = cmd->command->verb;
-    return cli_call_rpc(cmd, connection, "network.plan", network_plan_params_json(&params),
-                        error);
+    return command_call_rpc(cmd, connection, "network.plan", network_plan_params_json(&params),
+                            error);
 }
 
-gboolean cmd_network_change(const CommandContext *cmd, GError **error)
+gboolean command_network_change(const CommandContext *cmd, GError **error)
 {
-    Connection *connection = cmd_find_connection(cmd, error);
+    Connection *connection = command_find_connection(cmd, error);
     g_autoptr(json_t) plan = request_plan(cmd, connection, error);
     if (!plan)
         return FALSE;
 
     print_network_change_plan(cmd, connection, plan);
-    if (!cli_ask_to_continue(cmd, "changed", error))
+    if (!command_ask_to_continue(cmd, "changed", error))
         return FALSE;
 
-    g_autoptr(json_t) begun = cli_call_rpc(cmd, connection, cmd->method->name,
-                                           cmd_params_for_method(cmd, cmd->method), error);
+    g_autoptr(json_t) begun = command_call_rpc(
+        cmd, connection, cmd->method->name, command_params_for_method(cmd, cmd->method), error);
     if (!begun)
         return FALSE;
 
@@ -243,9 +244,9 @@ gboolean cmd_network_change(const CommandContext *cmd, GError **error)
     return supervise_network_trial(&trial, error);
 }
 
-gboolean cmd_network_test(const CommandContext *cmd, GError **error)
+gboolean command_network_test(const CommandContext *cmd, GError **error)
 {
-    g_autoptr(json_t) result = cmd_call_method(cmd, NULL, error);
+    g_autoptr(json_t) result = command_call_method(cmd, NULL, error);
     if (!result)
         return FALSE;
 
@@ -253,7 +254,7 @@ gboolean cmd_network_test(const CommandContext *cmd, GError **error)
     if (wire_array_find(checks, "state", "failed"))
         *cmd->status = EXIT_FAILURE;
 
-    if (!cmd_is_human_output(cmd))
-        return cmd_print_result(cmd, checks);
-    return cmd_print_table(cmd, command_get_columns_for_compat_mode(cmd), checks);
+    if (!command_is_human_output(cmd))
+        return command_print_result(cmd, checks);
+    return command_print_table(cmd, command_get_columns_for_compat_mode(cmd), checks);
 }

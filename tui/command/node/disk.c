@@ -7,19 +7,19 @@
 
 static void print_disk_summary(DiskItem disk)
 {
-    cmd_print_notice("%s on %s: %s, %s, serial %s: %s", disk.disk, disk.node,
-                     UNITS_BYTES((double)disk.size), WIRE_OR(disk, model, "no model"),
-                     WIRE_OR(disk, serial, "unknown"), disk.use);
+    command_print_notice("%s on %s: %s, %s, serial %s: %s", disk.disk, disk.node,
+                         UNITS_BYTES((double)disk.size), WIRE_OR(disk, model, "no model"),
+                         WIRE_OR(disk, serial, "unknown"), disk.use);
     WIRE_EACH (disk_item, partition, disk.partitions)
-        cmd_print_notice("  %s: %s", partition.disk, partition.use);
+        command_print_notice("  %s: %s", partition.disk, partition.use);
 }
 
-gboolean cmd_disk_wipe(const CommandContext *cmd, GError **error)
+gboolean command_disk_wipe(const CommandContext *cmd, GError **error)
 {
     const DiskWipeParams params = disk_wipe_params(cmd->params);
     g_autoptr(json_t) reply =
-        cmd_send_rpc(cmd, cmd_find_connection(cmd, error), "disk.show",
-                     disk_show_params_json(&(DiskShowParams){.disk = params.disk}), error);
+        command_send_rpc(cmd, command_find_connection(cmd, error), "disk.show",
+                         disk_show_params_json(&(DiskShowParams){.disk = params.disk}), error);
     const DiskItem disk = disk_item(reply);
     if (!reply)
         return FALSE;
@@ -30,5 +30,5 @@ gboolean cmd_disk_wipe(const CommandContext *cmd, GError **error)
         print_disk_summary(disk);
     if (!params.id)
         wire_set_nonempty_string(cmd->params, "id", disk.id);
-    return cmd_run_method(cmd, error);
+    return command_run_method(cmd, error);
 }

@@ -30,7 +30,7 @@ static json_t *collect_doctor_findings(const CommandContext *cmd, Report *report
     for (guint i = 0; i < client_node_count(cmd->client); i++) {
         const ClientNode *node = client_node_at(cmd->client, i);
         g_autoptr(GError) failure = NULL;
-        json_t *answer = cmd_call_node(cmd, i, "doctor.check", json_object(), &failure);
+        json_t *answer = command_call_node(cmd, i, "doctor.check", json_object(), &failure);
         if (!answer && wire_error_code(failure) == WIRE_ERROR_CANCELLED)
             return wire_pass_null(error, &failure);
 
@@ -79,27 +79,27 @@ static void print_finding(const CommandContext *cmd, FindingItem finding, const 
 {
     const AcceptedItem acceptance = accepted_item(finding.accepted);
     const char *command = finding.command;
-    cmd_print_line(cmd, "%-8s %s",
-                   is_doctor_finding_accepted(finding) ? "accepted"
-                                                       : WIRE_OR(finding, severity, "?"),
-                   WIRE_OR(finding, id, "?"));
-    cmd_print_line(cmd, "  %s", finding.text);
+    command_print_line(cmd, "%-8s %s",
+                       is_doctor_finding_accepted(finding) ? "accepted"
+                                                           : WIRE_OR(finding, severity, "?"),
+                       WIRE_OR(finding, id, "?"));
+    command_print_line(cmd, "  %s", finding.text);
     if (is_doctor_finding_accepted(finding))
-        cmd_print_line(cmd, "  Accepted by %s: %s", WIRE_OR(acceptance, by, "?"),
-                       WIRE_OR(acceptance, reason, "no reason was given"));
+        command_print_line(cmd, "  Accepted by %s: %s", WIRE_OR(acceptance, by, "?"),
+                           WIRE_OR(acceptance, reason, "no reason was given"));
 
     if (command && has_same_remedy(finding, finding_item(next)))
         return;
     if (finding.remedy)
-        cmd_print_line(cmd, "  Remedy: %s", finding.remedy);
+        command_print_line(cmd, "  Remedy: %s", finding.remedy);
     if (command && finding.run_on)
-        cmd_print_line(cmd, "    %s    # as root on %s", command, finding.run_on);
+        command_print_line(cmd, "    %s    # as root on %s", command, finding.run_on);
     else if (command && g_str_has_prefix(command, "gantry ") &&
              !g_str_has_prefix(command, "gantry install "))
-        cmd_print_line(cmd, "    %s%s", gantry, command + strlen("gantry"));
+        command_print_line(cmd, "    %s%s", gantry, command + strlen("gantry"));
     else if (command)
-        cmd_print_line(cmd, "    %s", command);
-    cmd_print_text(cmd, "\n");
+        command_print_line(cmd, "    %s", command);
+    command_print_text(cmd, "\n");
 }
 
 /* Alarms of one check may have quite different causes. */
@@ -143,7 +143,7 @@ static const char *plural_suffix(gint64 count)
     return count == 1 ? "" : "s";
 }
 
-gboolean cmd_doctor(const CommandContext *cmd, GError **error)
+gboolean command_doctor(const CommandContext *cmd, GError **error)
 {
     Report report = {0};
     g_autoptr(json_t) findings = collect_doctor_findings(cmd, &report, error);
@@ -168,20 +168,20 @@ gboolean cmd_doctor(const CommandContext *cmd, GError **error)
     }
     if (errors + warnings)
         *cmd->status = is_incomplete && report.failure_status ? report.failure_status : 1;
-    if (!cmd_is_human_output(cmd))
-        return cmd_print_result(cmd, shown);
+    if (!command_is_human_output(cmd))
+        return command_print_result(cmd, shown);
 
     if (isatty(STDOUT_FILENO) && !output_is_wide())
         wire_json_unref_and_set(&shown, count_similar_warnings(shown));
     for (size_t i = 0; i < json_array_size(shown); i++)
         print_finding(cmd, finding_item(json_array_get(shown, i)), json_array_get(shown, i + 1),
                       gantry);
-    cmd_print_line(
+    command_print_line(
         cmd, "%u error%s, %u warning%s, %u accepted; %" G_GINT64_FORMAT " checks on %u node%s",
         errors, plural_suffix(errors), warnings, plural_suffix(warnings), accepted,
         report.checks, report.nodes, plural_suffix(report.nodes));
     if (warnings && report.nodes)
-        cmd_print_line(
+        command_print_line(
             cmd, "To accept a finding as intended: %s doctor accept FINDING --reason TEXT",
             gantry);
     return TRUE;
@@ -201,10 +201,10 @@ static const char *suggest_doctor_finding_id(const char *name, const GPtrArray *
 }
 
 /* Runs the doctor's checks to validate the finding's id: a typo would go unnoticed. */
-gboolean cmd_doctor_accept(const CommandContext *cmd, GError **error)
+gboolean command_doctor_accept(const CommandContext *cmd, GError **error)
 {
     DoctorAcceptParams params = doctor_accept_params(cmd->params);
-    Connection *connection = cmd_find_connection(cmd, error);
+    Connection *connection = command_find_connection(cmd, error);
     if (!connection)
         return FALSE;
     g_autoptr(json_t) findings = collect_doctor_findings(cmd, &(Report){0}, error);
@@ -228,12 +228,14 @@ gboolean cmd_doctor_accept(const CommandContext *cmd, GError **error)
         wire_error_set_field(error, WIRE_ERROR_NOT_FOUND, "finding",
                              "there is no finding %s now: 'gantry doctor' lists them",
                              params.finding);
-        return cli_add_did_you_mean_hint(error, suggest_doctor_finding_id(params.finding, ids));
+        return command_add_did_you_mean_hint(error,
+                                             suggest_doctor_finding_id(params.finding, ids));
     }
 
-    g_autoptr(json_t) answer = cmd_send_rpc(cmd, connection, cmd->method->name,
-                                            doctor_accept_params_json(&params), error);
+    g_autoptr(json_t) answer = command_send_rpc(cmd, connection, cmd->method->name,
+                                                doctor_accept_params_json(&params), error);
     if (!answer && error && wire_error_code(*error) == WIRE_ERROR_NOT_FOUND)
-        return cli_add_did_you_mean_hint(error, match_nearest_spelling(params.finding, checks));
-    return cmd_await_and_print_result(cmd, connection, answer, error);
+        return command_add_did_you_mean_hint(error,
+                                             match_nearest_spelling(params.finding, checks));
+    return command_await_and_print_result(cmd, connection, answer, error);
 }

@@ -13,21 +13,21 @@
 static json_t *start_drain(const CommandContext *cmd, Connection *connection, gboolean plan,
                            GError **error)
 {
-    json_t *params = cmd_params_for_method(cmd, cmd->method);
+    json_t *params = command_params_for_method(cmd, cmd->method);
     wire_set_boolean(params, "plan", plan);
-    return cmd_send_rpc(cmd, connection, cmd->method->name, params, error);
+    return command_send_rpc(cmd, connection, cmd->method->name, params, error);
 }
 
 /* Prints "web is on node2" or "db stays on node1: ...". */
 static void print_drained_guests(const CommandContext *cmd, const json_t *rows)
 {
     WIRE_EACH (drained_guest_item, row, rows)
-        cmd_print_line(cmd, "%s %s on %s%s%s", WIRE_OR(row, copy, WIRE_OR(row, name, "?")),
-                       row.moved ? "is" : "stays", WIRE_OR(row, node, "?"),
-                       row.started ? ", and runs"
-                       : row.moved ? ""
-                                   : ": ",
-                       row.error);
+        command_print_line(cmd, "%s %s on %s%s%s", WIRE_OR(row, copy, WIRE_OR(row, name, "?")),
+                           row.moved ? "is" : "stays", WIRE_OR(row, node, "?"),
+                           row.started ? ", and runs"
+                           : row.moved ? ""
+                                       : ": ",
+                           row.error);
 }
 
 /* Waits for the task and prints where each guest is. With --no-wait, prints the task's
@@ -37,16 +37,16 @@ static gboolean follow_drain_task(const CommandContext *cmd, Connection *connect
 {
     g_autoptr(json_t) ended = NULL;
     if (!reply || cmd->no_wait)
-        return cmd_await_and_print_result(cmd, connection, reply, error);
-    gboolean ok = cmd_follow_task(cmd, connection, task_reply(reply).task, &ended, error);
+        return command_await_and_print_result(cmd, connection, reply, error);
+    gboolean ok = command_follow_task(cmd, connection, task_reply(reply).task, &ended, error);
     const json_t *rows = node_drain_result(task_result_of(ended)).guests;
 
     *remaining = 0;
     WIRE_EACH (drained_guest_item, row, rows)
         *remaining += row.moved ? 0 : 1;
 
-    if (ended && !cmd_is_human_output(cmd))
-        return cmd_print_result(cmd, ended) && ok;
+    if (ended && !command_is_human_output(cmd))
+        return command_print_result(cmd, ended) && ok;
     print_drained_guests(cmd, rows);
     return ok;
 }
@@ -63,11 +63,11 @@ static void print_recovery_plan(const CommandContext *cmd, const json_t *rows)
     WIRE_EACH (recovery_row, row, rows) {
         g_autofree char *way = recovery_describe_strategy(&row),
                         *loss = recovery_describe_data_loss(&row);
-        cmd_print_line(cmd, "%-7s %-*s  %-7s  %s%s%s", row.guest, width, row.name,
-                       row.running ? "down" : "stopped", way, *loss ? ", " : "", loss);
+        command_print_line(cmd, "%-7s %-*s  %-7s  %s%s%s", row.guest, width, row.name,
+                           row.running ? "down" : "stopped", way, *loss ? ", " : "", loss);
         if (row.backup)
-            cmd_print_line(cmd, "%*s%s on %s, as %s", width + 19, "", row.backup, row.storage,
-                           row.copy);
+            command_print_line(cmd, "%*s%s on %s, as %s", width + 19, "", row.backup,
+                               row.storage, row.copy);
         restores |= row.backup != NULL;
         possible |= recovery_is_possible(&row);
     }
@@ -79,40 +79,40 @@ static void print_recovery_plan(const CommandContext *cmd, const json_t *rows)
         restore = params.replace ? " --restore --replace" : " --restore";
 
     if (json_array_size(rows) == 0)
-        cmd_print_line(cmd, "%s has no guests", node);
+        command_print_line(cmd, "%s has no guests", node);
     else if (possible)
-        cmd_print_line(cmd, "Make sure that %s is off, then run: gantry guest recover %s%s%s%s",
-                       node, node, restore, selection ? " --guests " : "",
-                       selection ? selection : "");
+        command_print_line(
+            cmd, "Make sure that %s is off, then run: gantry guest recover %s%s%s%s", node,
+            node, restore, selection ? " --guests " : "", selection ? selection : "");
 }
 
 static gboolean plan_recovery(const CommandContext *cmd, GError **error)
 {
     Connection *connection = NULL;
-    g_autoptr(json_t) reply = cmd_call_method(cmd, &connection, error);
-    g_autoptr(json_t) ended = cmd_await_task_from_reply(cmd, connection, reply, error);
+    g_autoptr(json_t) reply = command_call_method(cmd, &connection, error);
+    g_autoptr(json_t) ended = command_await_task_from_reply(cmd, connection, reply, error);
     if (!ended)
         return FALSE;
 
     const NodeDrainResult plan = node_drain_result(task_result_of(ended));
     if (plan.blocked > 0)
         *cmd->status = 1;
-    if (!cmd_is_human_output(cmd))
-        return cmd_print_result(cmd, plan.guests);
+    if (!command_is_human_output(cmd))
+        return command_print_result(cmd, plan.guests);
     print_recovery_plan(cmd, plan.guests);
     return TRUE;
 }
 
-gboolean cmd_guest_recover(const CommandContext *cmd, GError **error)
+gboolean command_guest_recover(const CommandContext *cmd, GError **error)
 {
     if (node_drain_params(cmd->params).plan)
         return plan_recovery(cmd, error);
-    if (!cmd_confirm_by_typing_name(cmd, error))
+    if (!command_confirm_by_typing_name(cmd, error))
         return FALSE;
 
     guint remaining = 0;
     Connection *connection = NULL;
-    g_autoptr(json_t) reply = cmd_call_method(cmd, &connection, error);
+    g_autoptr(json_t) reply = command_call_method(cmd, &connection, error);
     if (!follow_drain_task(cmd, connection, reply, &remaining, error))
         return FALSE;
 
@@ -121,12 +121,12 @@ gboolean cmd_guest_recover(const CommandContext *cmd, GError **error)
     return TRUE;
 }
 
-gboolean cmd_node_drain(const CommandContext *cmd, GError **error)
+gboolean command_node_drain(const CommandContext *cmd, GError **error)
 {
     NodeDrainParams given = node_drain_params(cmd->params);
-    Connection *connection = cmd_find_connection(cmd, error);
+    Connection *connection = command_find_connection(cmd, error);
     g_autoptr(json_t) reply = start_drain(cmd, connection, TRUE, error);
-    g_autoptr(json_t) ended = cmd_await_task_from_reply(cmd, connection, reply, error);
+    g_autoptr(json_t) ended = command_await_task_from_reply(cmd, connection, reply, error);
     if (!ended)
         return FALSE;
 
@@ -139,7 +139,7 @@ gboolean cmd_node_drain(const CommandContext *cmd, GError **error)
 
     /* A node without guests still enters or leaves maintenance. */
     gboolean empty = json_array_size(plans) == 0;
-    if (!empty && !cli_ask_to_continue(cmd, "moved", error))
+    if (!empty && !command_ask_to_continue(cmd, "moved", error))
         return FALSE;
 
     guint remaining = 0;
@@ -147,8 +147,8 @@ gboolean cmd_node_drain(const CommandContext *cmd, GError **error)
     if (!follow_drain_task(cmd, connection, migrating, &remaining, error))
         return FALSE;
 
-    if (empty && cmd_is_human_output(cmd))
-        cmd_print_line(cmd, "there is no guest to move");
+    if (empty && command_is_human_output(cmd))
+        command_print_line(cmd, "there is no guest to move");
     return TRUE;
 }
 
@@ -158,38 +158,39 @@ static void print_node_loads(const CommandContext *cmd, NodeDrainResult plan)
 {
     WIRE_EACH (placement_load_row, load, plan.nodes)
         if (load.absence)
-            cmd_print_line(cmd, "%-12s %s", load.node, load.absence);
+            command_print_line(cmd, "%-12s %s", load.node, load.absence);
         else
-            cmd_print_line(cmd, "%-12s %3d%% -> %3d%%", load.node, (int)load.before,
-                           (int)load.after);
+            command_print_line(cmd, "%-12s %3d%% -> %3d%%", load.node, (int)load.before,
+                               (int)load.after);
     if (!WIRE_OR(plan, even, TRUE))
-        cmd_print_line(cmd, "The result exceeds the tolerance: rules, local disks, the limit "
-                            "or the guests' sizes prevent a better balance.");
+        command_print_line(cmd,
+                           "The result exceeds the tolerance: rules, local disks, the limit "
+                           "or the guests' sizes prevent a better balance.");
 }
 
-gboolean cmd_rebalance(const CommandContext *cmd, GError **error)
+gboolean command_rebalance(const CommandContext *cmd, GError **error)
 {
     gboolean plan_only = node_drain_params(cmd->params).plan;
-    Connection *connection = cmd_find_connection(cmd, error);
+    Connection *connection = command_find_connection(cmd, error);
     g_autoptr(json_t) reply = start_drain(cmd, connection, TRUE, error);
-    g_autoptr(json_t) ended = cmd_await_task_from_reply(cmd, connection, reply, error);
+    g_autoptr(json_t) ended = command_await_task_from_reply(cmd, connection, reply, error);
     if (!ended)
         return FALSE;
 
     const NodeDrainResult plan = node_drain_result(task_result_of(ended));
     guint remaining = (guint)plan.blocked;
     gboolean is_idle = json_array_size(plan.guests) == remaining;
-    if (cmd_is_human_output(cmd)) {
+    if (command_is_human_output(cmd)) {
         (void)migrate_print_plans(cmd, plan.guests, FALSE);
         print_node_loads(cmd, plan);
         if (json_array_size(plan.guests) == 0)
-            cmd_print_line(cmd, "there is no guest to move");
+            command_print_line(cmd, "there is no guest to move");
     } else if (plan_only || is_idle) {
-        cmd_print_result(cmd, plan.json);
+        command_print_result(cmd, plan.json);
     }
 
     if (!plan_only && !is_idle) {
-        if (!cli_ask_to_continue(cmd, "moved", error))
+        if (!command_ask_to_continue(cmd, "moved", error))
             return FALSE;
         g_autoptr(json_t) migrating = start_drain(cmd, connection, FALSE, error);
         if (!follow_drain_task(cmd, connection, migrating, &remaining, error))

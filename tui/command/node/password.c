@@ -6,9 +6,9 @@
 
 #include <unistd.h>
 
-gboolean cmd_node_password(const CommandContext *cmd, GError **error)
+gboolean command_node_password(const CommandContext *cmd, GError **error)
 {
-    Connection *connection = cmd_find_connection(cmd, error);
+    Connection *connection = command_find_connection(cmd, error);
     if (!connection)
         return FALSE;
 
@@ -28,10 +28,10 @@ gboolean cmd_node_password(const CommandContext *cmd, GError **error)
         wire_error_set(error, WIRE_ERROR_PARAMS,
                        "the password is not UTF-8: see the terminal's character set");
     else
-        answer = cmd_send_rpc(cmd, connection, "node.password",
-                              node_password_params_json(&params), error);
+        answer = command_send_rpc(cmd, connection, "node.password",
+                                  node_password_params_json(&params), error);
 
     secret_wipe_and_free(password);
     secret_wipe_and_free(again);
-    return cmd_await_and_print_result(cmd, connection, answer, error);
+    return command_await_and_print_result(cmd, connection, answer, error);
 }

@@ -21,27 +21,27 @@ void power_print_affected_guests(const CommandContext *cmd, const json_t *guests
         ask_add_affected_guests(guests);
         WIRE_EACH (downtime_guest, guest, guests)
             if (guest.obstacle)
-                cmd_print_line(cmd, "%s can't migrate: %s", WIRE_OR(guest, name, "?"),
-                               guest.obstacle);
+                command_print_line(cmd, "%s can't migrate: %s", WIRE_OR(guest, name, "?"),
+                                   guest.obstacle);
         return;
     }
 
     WIRE_EACH (downtime_guest, guest, guests) {
-        cmd_print_line(cmd, "  %-8s %-12s %s", WIRE_OR(guest, guest, "?"),
-                       WIRE_OR(guest, name, "?"), WIRE_OR(guest, text, ""));
+        command_print_line(cmd, "  %-8s %-12s %s", WIRE_OR(guest, guest, "?"),
+                           WIRE_OR(guest, name, "?"), WIRE_OR(guest, text, ""));
         if (guest.obstacle)
-            cmd_print_line(cmd, "      can't migrate: %s", guest.obstacle);
+            command_print_line(cmd, "      can't migrate: %s", guest.obstacle);
     }
 }
 
 static void print_plan(const CommandContext *cmd, NodeRebootResult plan, gboolean reboots)
 {
-    cmd_print_line(cmd, "%s %s%s", WIRE_OR(plan, node, "?"),
-                   reboots ? "reboots" : "will be powered off",
-                   json_array_size(plan.guests) ? ":" : "; no guest runs there");
+    command_print_line(cmd, "%s %s%s", WIRE_OR(plan, node, "?"),
+                       reboots ? "reboots" : "will be powered off",
+                       json_array_size(plan.guests) ? ":" : "; no guest runs there");
     power_print_affected_guests(cmd, plan.guests);
     WIRE_EACH (interrupted_task_item, task, plan.tasks)
-        cmd_print_line(cmd, "A task is running: %s (%s)", task.title, task.task);
+        command_print_line(cmd, "A task is running: %s (%s)", task.title, task.task);
     upgrade_print_prefixed_lines(cmd, "Note: ", plan.notices);
     upgrade_print_prefixed_lines(cmd, "Danger: ", plan.obstacles);
 }
@@ -52,7 +52,7 @@ static gboolean await_task_or_disconnect(const CommandContext *cmd, Connection *
 {
     g_autoptr(GError) failure = NULL;
     g_autoptr(json_t) ended = NULL;
-    if (cmd_follow_task(cmd, connection, task, &ended, &failure))
+    if (command_follow_task(cmd, connection, task, &ended, &failure))
         return TRUE;
 
     if (ended || wire_error_code(failure) == WIRE_ERROR_CANCELLED)
@@ -77,8 +77,8 @@ static gboolean await_reboot_or_shutdown(const CommandContext *cmd, Connection *
                 break;
         }
 
-        g_autoptr(json_t) seen =
-            cmd_send_rpc(cmd, connection, "task.show", cmd_build_task_id_params(task), NULL);
+        g_autoptr(json_t) seen = command_send_rpc(cmd, connection, "task.show",
+                                                  command_build_task_id_params(task), NULL);
         const char *failure = task_item(seen).error;
         if (failure)
             return wire_fail(error, WIRE_ERROR_FAILED, "%s", failure);
@@ -95,10 +95,10 @@ static gboolean await_reboot_or_shutdown(const CommandContext *cmd, Connection *
 static gboolean run_power_task(const CommandContext *cmd, Connection *connection,
                                NodeRebootResult plan, gboolean reboots, GError **error)
 {
-    g_autoptr(json_t) reply = cli_call_rpc(cmd, connection, cmd->method->name,
-                                           cmd_params_for_method(cmd, cmd->method), error);
+    g_autoptr(json_t) reply = command_call_rpc(
+        cmd, connection, cmd->method->name, command_params_for_method(cmd, cmd->method), error);
     if (!reply || cmd->no_wait)
-        return cmd_await_and_print_result(cmd, connection, reply, error);
+        return command_await_and_print_result(cmd, connection, reply, error);
 
     const char *task = task_reply(reply).task, *node = WIRE_OR(plan, node, "?");
     if (!await_task_or_disconnect(cmd, connection, task, error))
@@ -112,7 +112,7 @@ static gboolean run_power_task(const CommandContext *cmd, Connection *connection
     gboolean returns = FALSE;
     WIRE_EACH (downtime_guest, guest, plan.guests)
         returns |= reboots && g_strcmp0(guest.after, "returns") == 0;
-    return cli_print_text_or_data(
+    return command_print_prose_or_data(
         cmd, json_deep_copy(plan.json), "%s %s%s\n", node,
         reboots ? "is back" : "no longer answers, and is powering off",
         returns ? "; 'gantry task ls' shows the return of its guests" : "");
@@ -123,33 +123,33 @@ static gboolean reboot_or_shut_down(const CommandContext *cmd, gboolean reboots,
     NodeRebootParams params = node_reboot_params(cmd->params);
     const gboolean plan_only = params.plan;
     params.plan = true;
-    Connection *connection = cmd_find_connection(cmd, error);
+    Connection *connection = command_find_connection(cmd, error);
     g_autoptr(json_t) plan = upgrade_run_task(cmd, connection, cmd->method->name,
                                               node_reboot_params_json(&params), error);
     if (!plan)
         return FALSE;
 
     const NodeRebootResult downtime = node_reboot_result(plan);
-    if (cmd_is_human_output(cmd))
+    if (command_is_human_output(cmd))
         print_plan(cmd, downtime, reboots);
     else if (plan_only)
-        cmd_print_result(cmd, plan);
+        command_print_result(cmd, plan);
     if (downtime.refusal)
         return wire_fail(error, WIRE_ERROR_STATE, "%s", downtime.refusal);
     if (plan_only)
         return TRUE;
 
-    if (!cli_ask_to_continue(cmd, reboots ? "rebooted" : "shut down", error))
+    if (!command_ask_to_continue(cmd, reboots ? "rebooted" : "shut down", error))
         return FALSE;
     return run_power_task(cmd, connection, downtime, reboots, error);
 }
 
-gboolean cmd_node_reboot(const CommandContext *cmd, GError **error)
+gboolean command_node_reboot(const CommandContext *cmd, GError **error)
 {
     return reboot_or_shut_down(cmd, TRUE, error);
 }
 
-gboolean cmd_node_shutdown(const CommandContext *cmd, GError **error)
+gboolean command_node_shutdown(const CommandContext *cmd, GError **error)
 {
     return reboot_or_shut_down(cmd, FALSE, error);
 }
@@ -159,38 +159,40 @@ static void print_cluster_shutdown_plan(const CommandContext *cmd, ClusterShutdo
     g_autofree char *table =
         output_format_result_as_table("cluster.shutdown", "guests", plan.guests);
     if (json_array_size(plan.guests)) {
-        cmd_print_line(
+        command_print_line(
             cmd, "These guests shut down in reverse start order, and start at the next boot:");
-        cmd_print_text(cmd, table);
+        command_print_text(cmd, table);
     }
     upgrade_print_prefixed_lines(cmd, "Powers off: ", plan.nodes);
     upgrade_print_prefixed_lines(cmd, "Note: ", plan.notices);
 }
 
-gboolean cmd_cluster_shutdown(const CommandContext *cmd, GError **error)
+gboolean command_cluster_shutdown(const CommandContext *cmd, GError **error)
 {
     const gboolean plan_only = cluster_shutdown_params(cmd->params).plan;
-    Connection *connection = cmd_find_connection(cmd, error);
+    Connection *connection = command_find_connection(cmd, error);
     g_autoptr(json_t) plan = upgrade_run_task(cmd, connection, "cluster.shutdown",
                                               json_pack("{s:b}", "plan", TRUE), error);
     if (!plan)
         return FALSE;
 
-    if (cmd_is_human_output(cmd))
+    if (command_is_human_output(cmd))
         print_cluster_shutdown_plan(cmd, cluster_shutdown_result(plan));
     else if (plan_only)
-        cmd_print_result(cmd, plan);
+        command_print_result(cmd, plan);
     if (plan_only)
         return TRUE;
-    if (!cli_ask_to_continue(cmd, "shut down", error))
+    if (!command_ask_to_continue(cmd, "shut down", error))
         return FALSE;
 
-    g_autoptr(json_t) reply = cli_call_rpc(cmd, connection, "cluster.shutdown",
-                                           cmd_params_for_method(cmd, cmd->method), error);
+    g_autoptr(json_t) reply =
+        command_call_rpc(cmd, connection, "cluster.shutdown",
+                         command_params_for_method(cmd, cmd->method), error);
     if (!reply || cmd->no_wait)
-        return cmd_await_and_print_result(cmd, connection, reply, error);
+        return command_await_and_print_result(cmd, connection, reply, error);
 
     if (!await_task_or_disconnect(cmd, connection, task_reply(reply).task, error))
         return FALSE;
-    return cli_print_text_or_data(cmd, json_deep_copy(plan), "The cluster is powering off.\n");
+    return command_print_prose_or_data(cmd, json_deep_copy(plan),
+                                       "The cluster is powering off.\n");
 }

@@ -131,10 +131,10 @@ static void print_plan(const CommandContext *cmd, NodePlan plan)
     else if (plan.idle)
         reboot = "";
 
-    cmd_print_line(cmd, "%s: %s%s", WIRE_OR(plan, node, "?"), summary, reboot);
+    command_print_line(cmd, "%s: %s%s", WIRE_OR(plan, node, "?"), summary, reboot);
     WIRE_EACH (package_change, row, plan.packages)
         if (!row.new)
-            cmd_print_line(cmd, "  %s is removed", WIRE_OR(row, package, "?"));
+            command_print_line(cmd, "  %s is removed", WIRE_OR(row, package, "?"));
     power_print_affected_guests(cmd, plan.guests);
     upgrade_print_prefixed_lines(cmd, "  held back: ", plan.held);
     upgrade_print_prefixed_lines(cmd, "  Note: ", plan.notices);
@@ -146,10 +146,10 @@ static json_t *plan_node_upgrades(const CommandContext *cmd, Connection *connect
                                   GError **error)
 {
     g_autoptr(json_t) plans = json_array();
-    g_autoptr(json_t) status = cli_call_rpc(cmd, connection, "cluster.status", NULL, error);
+    g_autoptr(json_t) status = command_call_rpc(cmd, connection, "cluster.status", NULL, error);
     if (!status)
         return NULL;
-    if (!cli_check_all_nodes_online(status, "it could not be upgraded", error))
+    if (!command_check_all_nodes_online(status, "it could not be upgraded", error))
         return NULL;
     if (!client_connect_other_nodes(cmd->client, error))
         return NULL;
@@ -163,7 +163,7 @@ static json_t *plan_node_upgrades(const CommandContext *cmd, Connection *connect
         if (!plan)
             return wire_fail_prefix_null(error, "nothing was changed: ");
 
-        if (cmd_is_human_output(cmd))
+        if (command_is_human_output(cmd))
             print_plan(cmd, node_plan(plan));
         json_array_append_new(plans, plan);
     }
@@ -184,7 +184,7 @@ static void print_new_progress(const CommandContext *cmd, ClusterUpgradeStatusRe
         JSON_EACH (warning, node.warnings.items)
             if (g_hash_table_add(printed,
                                  g_strconcat(name, "!", json_string_value(warning), NULL)))
-                cmd_print_warning("%s: %s", name, json_string_value(warning));
+                command_print_warning("%s: %s", name, json_string_value(warning));
         if (g_hash_table_add(printed, g_strconcat(name, ":", node.text, NULL)))
             upgrade_print_progress(cmd, "%s: %s", name, node.text);
     }
@@ -193,8 +193,8 @@ static void print_new_progress(const CommandContext *cmd, ClusterUpgradeStatusRe
 static gboolean report_rolling_upgrade_outcome(const CommandContext *cmd,
                                                ClusterUpgradeStatusResult run, GError **error)
 {
-    if (!cmd_is_human_output(cmd))
-        cmd_print_result(cmd, run.json);
+    if (!command_is_human_output(cmd))
+        command_print_result(cmd, run.json);
 
     if (run.overdue)
         return wire_fail(error, WIRE_ERROR_TIMEOUT,
@@ -206,7 +206,8 @@ static gboolean report_rolling_upgrade_outcome(const CommandContext *cmd,
                          WIRE_OR(run, node, "?"), WIRE_OR(run, error, ""));
     if (g_str_equal(run.state, "abandoned"))
         return wire_fail(error, WIRE_ERROR_CANCELLED, "the rolling upgrade was abandoned");
-    return !cmd_is_human_output(cmd) || cmd_print_line(cmd, "The rolling upgrade is done.");
+    return !command_is_human_output(cmd) ||
+           command_print_line(cmd, "The rolling upgrade is done.");
 }
 
 static gboolean follow_upgrade(const CommandContext *cmd, Connection *connection,
@@ -215,8 +216,8 @@ static gboolean follow_upgrade(const CommandContext *cmd, Connection *connection
     g_autoptr(GHashTable) printed =
         g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
     if (cmd->no_wait)
-        return cli_print_text_or_data(cmd, json_object(),
-                                      "'" COMMAND " --status' shows the progress.\n");
+        return command_print_prose_or_data(cmd, json_object(),
+                                           "'" COMMAND " --status' shows the progress.\n");
 
     for (;;) {
         g_autoptr(json_t) status = upgrade_call_rpc_with_retry(
@@ -238,16 +239,16 @@ static gboolean show_status(const CommandContext *cmd, ClusterUpgradeStatusResul
     const char *reason = WIRE_OR(run, error, run.overdue);
     if (g_str_equal(run.state, "stopped"))
         *cmd->status = 1;
-    if (!cmd_is_human_output(cmd))
-        return cmd_print_result(cmd, run.json);
+    if (!command_is_human_output(cmd))
+        return command_print_result(cmd, run.json);
     if (!run.given.state)
-        return cmd_print_line(cmd, "There has been no rolling upgrade.");
+        return command_print_line(cmd, "There has been no rolling upgrade.");
 
     g_autofree char *table =
         output_format_result_as_table("cluster.upgrade_status", "nodes", run.nodes);
-    cmd_print_line(cmd, "The rolling upgrade by %s is %s%s%s", WIRE_OR(run, by, "?"), run.state,
-                   reason ? ": " : "", reason ? reason : "");
-    return cmd_print_text(cmd, table);
+    command_print_line(cmd, "The rolling upgrade by %s is %s%s%s", WIRE_OR(run, by, "?"),
+                       run.state, reason ? ": " : "", reason ? reason : "");
+    return command_print_text(cmd, table);
 }
 
 static gboolean abandon_upgrade(const CommandContext *cmd, Connection *connection,
@@ -255,8 +256,8 @@ static gboolean abandon_upgrade(const CommandContext *cmd, Connection *connectio
 {
     const char *node = WIRE_OR(run, node, "?");
     g_autoptr(json_t) done =
-        cli_call_rpc(cmd, connection, "cluster.upgrade_abandon", NULL, error);
-    return done && cli_print_text_or_data(
+        command_call_rpc(cmd, connection, "cluster.upgrade_abandon", NULL, error);
+    return done && command_print_prose_or_data(
                        cmd, json_object(),
                        "The rolling upgrade is abandoned at %s.\n"
                        "'gantry node undrain %s' brings back guests that have left.\n",
@@ -266,8 +267,8 @@ static gboolean abandon_upgrade(const CommandContext *cmd, Connection *connectio
 static gboolean start_upgrade(const CommandContext *cmd, Connection *connection,
                               const char *method, GError **error)
 {
-    json_t *params = cmd_params_for_method(cmd, wire_method_find("cluster.upgrade"));
-    g_autoptr(json_t) reply = cli_call_rpc(cmd, connection, method, params, error);
+    json_t *params = command_params_for_method(cmd, wire_method_find("cluster.upgrade"));
+    g_autoptr(json_t) reply = command_call_rpc(cmd, connection, method, params, error);
     return reply && follow_upgrade(cmd, connection, error);
 }
 
@@ -282,8 +283,8 @@ static gboolean plan_and_start_upgrade(const CommandContext *cmd, Connection *co
 
     WIRE_EACH (node_plan, plan, plans)
         idle = idle && plan.idle;
-    if (!cmd_is_human_output(cmd) && (plan_only || idle))
-        cmd_print_result(cmd, plans);
+    if (!command_is_human_output(cmd) && (plan_only || idle))
+        command_print_result(cmd, plans);
 
     WIRE_EACH (node_plan, node, plans)
         if (node.obstacles.count)
@@ -292,12 +293,12 @@ static gboolean plan_and_start_upgrade(const CommandContext *cmd, Connection *co
     if (plan_only || idle)
         return TRUE;
 
-    if (!cli_ask_to_continue(cmd, "changed", error))
+    if (!command_ask_to_continue(cmd, "changed", error))
         return FALSE;
     return start_upgrade(cmd, connection, "cluster.upgrade", error);
 }
 
-gboolean cmd_node_upgrade_all(const CommandContext *cmd, GError **error)
+gboolean command_node_upgrade_all(const CommandContext *cmd, GError **error)
 {
     const UpgradeArguments given = upgrade_arguments(cmd->params);
     const NodeUpgradeParams params = node_upgrade_params(cmd->params);
@@ -308,9 +309,9 @@ gboolean cmd_node_upgrade_all(const CommandContext *cmd, GError **error)
         return wire_fail(error, WIRE_ERROR_PARAMS,
                          "--plan, --status, --resume and --abandon exclude each other");
 
-    Connection *connection = cmd_find_connection(cmd, error);
+    Connection *connection = command_find_connection(cmd, error);
     g_autoptr(json_t) status =
-        cli_call_rpc(cmd, connection, "cluster.upgrade_status", NULL, error);
+        command_call_rpc(cmd, connection, "cluster.upgrade_status", NULL, error);
     const ClusterUpgradeStatusResult run = cluster_upgrade_status_result(status);
     if (!status)
         return FALSE;

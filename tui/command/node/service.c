@@ -14,11 +14,11 @@ static void print_journal_entries(const CommandContext *cmd, const json_t *answe
     g_autoptr(GString) text = g_string_new(NULL);
     WIRE_EACH (journal_entry_item, entry, node_journal_result(answer).entries) {
         g_autofree char *json =
-            cmd_is_human_output(cmd) ? NULL : json_dumps(entry.json, JSON_COMPACT);
+            command_is_human_output(cmd) ? NULL : json_dumps(entry.json, JSON_COMPACT);
         g_string_append_printf(text, "%s%s\n", cmd->options->format == OUTPUT_YAML ? "- " : "",
                                json ? json : entry.line);
     }
-    (void)cmd_print_text(cmd, text->str);
+    (void)command_print_text(cmd, text->str);
 }
 
 /* Follows the log until a signal arrives or the output is closed. */
@@ -31,11 +31,11 @@ static gboolean follow_log(const CommandContext *cmd, Connection *connection,
     gboolean behind = FALSE;
 
     while (!output_is_closed() && (behind || client_sleep(cmd->client, FOLLOW_PAUSE, NULL))) {
-        json_t *params = cmd_params_for_method(cmd, cmd->method);
+        json_t *params = command_params_for_method(cmd, cmd->method);
         json_object_del(params, "lines");
         wire_set_string(params, "after", WIRE_OR(page, cursor, "start"));
         wire_json_unref_and_set(
-            &answer, cmd_send_rpc(cmd, connection, cmd->method->name, params, &failure));
+            &answer, command_send_rpc(cmd, connection, cmd->method->name, params, &failure));
         if (!answer && wire_error_code(failure) == WIRE_ERROR_CANCELLED)
             return TRUE;
         if (!answer)
@@ -48,7 +48,7 @@ static gboolean follow_log(const CommandContext *cmd, Connection *connection,
     return TRUE;
 }
 
-gboolean cmd_node_log(const CommandContext *cmd, GError **error)
+gboolean command_node_log(const CommandContext *cmd, GError **error)
 {
     const NodeJournalParams params = node_journal_params(cmd->params);
     gboolean follows = journal_arguments(cmd->params).follow;
@@ -58,7 +58,7 @@ gboolean cmd_node_log(const CommandContext *cmd, GError **error)
 
     Connection *connection = NULL;
     g_autoptr(GError) failure = NULL;
-    g_autoptr(json_t) answer = cmd_call_method(cmd, &connection, &failure);
+    g_autoptr(json_t) answer = command_call_method(cmd, &connection, &failure);
     if (!answer && wire_error_code(failure) == WIRE_ERROR_METHOD)
         return wire_fail(error, WIRE_ERROR_METHOD,
                          "the agent of %s is too old for this: upgrade it, or use 'gantry node "
@@ -72,14 +72,14 @@ gboolean cmd_node_log(const CommandContext *cmd, GError **error)
     gboolean wants_more =
         params.given.lines ? (gint64)count < params.lines : params.given.since;
     if (wants_more && page.more)
-        cmd_print_warning("only the newest %zu entries are shown: narrow it with --since, "
-                          "--until or --unit",
-                          count);
+        command_print_warning("only the newest %zu entries are shown: narrow it with --since, "
+                              "--until or --unit",
+                              count);
 
-    if (!follows && !cmd_is_human_output(cmd))
-        return cmd_print_result(cmd, answer);
+    if (!follows && !command_is_human_output(cmd))
+        return command_print_result(cmd, answer);
     if (!follows && !count)
-        cmd_print_notice("no journal entry matches");
+        command_print_notice("no journal entry matches");
     print_journal_entries(cmd, answer);
     return !follows || follow_log(cmd, connection, answer, error);
 }
@@ -97,19 +97,19 @@ static Connection *reconnect_after_agent_restart(const CommandContext *cmd,
     return NULL;
 }
 
-gboolean cmd_node_service(const CommandContext *cmd, GError **error)
+gboolean command_node_service(const CommandContext *cmd, GError **error)
 {
     Connection *connection = NULL;
     g_autoptr(GError) failure = NULL;
-    g_autoptr(json_t) answer = cmd_call_method(cmd, &connection, error);
+    g_autoptr(json_t) answer = command_call_method(cmd, &connection, error);
     if (!answer)
         return FALSE;
-    if (cmd_await_and_print_result(cmd, connection, answer, &failure))
+    if (command_await_and_print_result(cmd, connection, answer, &failure))
         return TRUE;
 
     if (connection_get_rpc_client(connection) ||
         g_strcmp0(node_service_params(cmd->params).action, "stop") == 0)
         return wire_pass(error, &failure);
     connection = reconnect_after_agent_restart(cmd, connection, error);
-    return connection && cmd_await_and_print_result(cmd, connection, answer, error);
+    return connection && command_await_and_print_result(cmd, connection, answer, error);
 }

@@ -28,12 +28,12 @@ enum {
 json_t *upgrade_run_task(const CommandContext *cmd, Connection *connection, const char *method,
                          json_t *params, GError **error)
 {
-    g_autoptr(json_t) reply = cli_call_rpc(cmd, connection, method, params, error);
+    g_autoptr(json_t) reply = command_call_rpc(cmd, connection, method, params, error);
     if (!reply)
         return NULL;
 
-    g_autoptr(json_t) ended = cli_await_task(cmd, connection, task_reply(reply).task,
-                                             connection_name(connection), error);
+    g_autoptr(json_t) ended = command_await_task(cmd, connection, task_reply(reply).task,
+                                                 connection_name(connection), error);
     if (!ended)
         return NULL;
 
@@ -82,7 +82,7 @@ void upgrade_print_progress(const CommandContext *cmd, const char *format, ...)
     const char *last = strrchr(text, '\n');
 
     const gboolean in_dialog = prompts_are_shown_in_tui_dialog();
-    FILE *out = cmd_is_human_output(cmd) && !in_dialog ? stdout : stderr;
+    FILE *out = command_is_human_output(cmd) && !in_dialog ? stdout : stderr;
     if (in_dialog)
         (void)fprintf(out, "\r%s\n", last ? last + 1 : text);
     else
@@ -93,8 +93,8 @@ void upgrade_print_progress(const CommandContext *cmd, const char *format, ...)
 void upgrade_print_prefixed_lines(const CommandContext *cmd, const char *before,
                                   WireStrings texts)
 {
-    for (gsize i = 0; cmd_is_human_output(cmd) && i < texts.count; i++)
-        cmd_print_line(cmd, "%s%s", before, wire_strings_get_nth(texts, i));
+    for (gsize i = 0; command_is_human_output(cmd) && i < texts.count; i++)
+        command_print_line(cmd, "%s%s", before, wire_strings_get_nth(texts, i));
 }
 
 char *upgrade_format_summary(const json_t *object)
@@ -138,9 +138,9 @@ static void print_updates(const CommandContext *cmd, const char *node, NodeUpdat
         if (!package_change(row).new)
             wire_set_string(row, "new", "(is removed)");
 
-    cmd_print_line(cmd, "%s: %s", node, summary);
+    command_print_line(cmd, "%s: %s", node, summary);
     if (json_array_size(rows))
-        cmd_print_table(cmd, columns, rows);
+        command_print_table(cmd, columns, rows);
 }
 
 /* ---- node updates ---- */
@@ -149,12 +149,12 @@ static json_t *check_node_updates(const CommandContext *cmd, guint index, GError
 {
     Connection *connection = client_connection(cmd->client, index, error);
     if (updates_arguments(cmd->params).refresh &&
-        !cli_run_task(cmd, connection, "node.refresh", NULL, error))
+        !command_run_task(cmd, connection, "node.refresh", NULL, error))
         return NULL;
-    return cli_call_rpc(cmd, connection, "node.updates", NULL, error);
+    return command_call_rpc(cmd, connection, "node.updates", NULL, error);
 }
 
-gboolean cmd_node_updates(const CommandContext *cmd, GError **error)
+gboolean command_node_updates(const CommandContext *cmd, GError **error)
 {
     g_autoptr(json_t) all = json_array();
     if (!node_arguments(cmd->params).node && !client_connect_other_nodes(cmd->client, error))
@@ -166,11 +166,11 @@ gboolean cmd_node_updates(const CommandContext *cmd, GError **error)
         if (!survey && wire_error_code(failure) == WIRE_ERROR_CANCELLED)
             return wire_pass(error, &failure);
         if (!survey) {
-            *cmd->status = cmd_report_error(failure);
+            *cmd->status = command_report_error(failure);
             continue;
         }
         json_array_append_new(all, survey);
-        if (!cmd_is_human_output(cmd))
+        if (!command_is_human_output(cmd))
             continue;
 
         const NodeUpdatesResult updates = node_updates_result(survey);
@@ -178,14 +178,14 @@ gboolean cmd_node_updates(const CommandContext *cmd, GError **error)
         print_updates(cmd, node, updates);
         upgrade_print_prefixed_lines(cmd, "held back: ", updates.held);
         if (updates.interrupted)
-            cmd_print_line(cmd, "dpkg was interrupted: run 'gantry node upgrade %s --repair'",
-                           node);
+            command_print_line(
+                cmd, "dpkg was interrupted: run 'gantry node upgrade %s --repair'", node);
     }
 
-    if (cmd_is_human_output(cmd) && json_array_size(all) &&
+    if (command_is_human_output(cmd) && json_array_size(all) &&
         !updates_arguments(cmd->params).refresh)
-        cmd_print_line(cmd, "Based on the cached package lists; --refresh updates them.");
-    return cmd_is_human_output(cmd) || cmd_print_result(cmd, all);
+        command_print_line(cmd, "Based on the cached package lists; --refresh updates them.");
+    return command_is_human_output(cmd) || command_print_result(cmd, all);
 }
 
 /* ---- node upgrade ---- */
@@ -216,29 +216,29 @@ static gboolean install_updates(const CommandContext *cmd, Connection *connectio
 {
     NodeUpgradeParams params = node_upgrade_params(cmd->params);
     params.no_refresh = true; /* the plan already fetched the package lists */
-    g_autoptr(json_t) reply =
-        cli_call_rpc(cmd, connection, "node.upgrade", node_upgrade_params_json(&params), error);
+    g_autoptr(json_t) reply = command_call_rpc(cmd, connection, "node.upgrade",
+                                               node_upgrade_params_json(&params), error);
     if (!reply || cmd->no_wait)
-        return cmd_await_and_print_result(cmd, connection, reply, error);
+        return command_await_and_print_result(cmd, connection, reply, error);
 
     const char *task = task_reply(reply).task, *node = connection_name(connection);
     if (!follow_log(cmd, connection, task, error))
         return FALSE;
 
     g_autoptr(json_t) ended = NULL;
-    gboolean ok = cmd_follow_task(cmd, connection, task, &ended, error);
-    if (ended && !cmd_is_human_output(cmd))
-        return cmd_print_result(cmd, ended) && ok;
+    gboolean ok = command_follow_task(cmd, connection, task, &ended, error);
+    if (ended && !command_is_human_output(cmd))
+        return command_print_result(cmd, ended) && ok;
     if (!ok)
         return FALSE;
 
     const NodeUpgradeResult result = node_upgrade_result(task_result_of(ended));
     int count = (int)result.count;
-    cmd_print_line(cmd, "%s: %d package%s upgraded", node, count, count == 1 ? "" : "s");
+    command_print_line(cmd, "%s: %d package%s upgraded", node, count, count == 1 ? "" : "s");
     upgrade_print_prefixed_lines(cmd, "a reboot is needed: ", result.reboot_reasons);
     return !result.reboot_needed ||
-           cmd_print_line(cmd, "'gantry node reboot %s' shows what that does to the guests",
-                          node);
+           command_print_line(cmd, "'gantry node reboot %s' shows what that does to the guests",
+                              node);
 }
 
 static gboolean reject_rolling_upgrade_options(const CommandContext *cmd, GError **error)
@@ -255,17 +255,17 @@ static gboolean reject_rolling_upgrade_options(const CommandContext *cmd, GError
     return TRUE;
 }
 
-gboolean cmd_node_upgrade(const CommandContext *cmd, GError **error)
+gboolean command_node_upgrade(const CommandContext *cmd, GError **error)
 {
     if (upgrade_arguments(cmd->params).all)
-        return cmd_node_upgrade_all(cmd, error);
+        return command_node_upgrade_all(cmd, error);
     if (!reject_rolling_upgrade_options(cmd, error))
         return FALSE;
 
     NodeUpgradeParams params = node_upgrade_params(cmd->params);
     const gboolean plan_only = params.plan;
     params.plan = true;
-    Connection *connection = cmd_find_connection(cmd, error);
+    Connection *connection = command_find_connection(cmd, error);
     g_autoptr(json_t) plan = upgrade_run_task(cmd, connection, "node.upgrade",
                                               node_upgrade_params_json(&params), error);
     if (!plan)
@@ -274,10 +274,10 @@ gboolean cmd_node_upgrade(const CommandContext *cmd, GError **error)
     const NodeUpgradeResult pending = node_upgrade_result(plan);
     const WireStrings obstacles = pending.obstacles;
     const gboolean idle = json_array_size(pending.packages) == 0 && !pending.interrupted;
-    if (cmd_is_human_output(cmd))
+    if (command_is_human_output(cmd))
         print_updates(cmd, connection_name(connection), node_updates_result(plan));
     else if (plan_only || idle)
-        cmd_print_result(cmd, plan);
+        command_print_result(cmd, plan);
     upgrade_print_prefixed_lines(cmd, "Note: ", pending.notices);
     if (plan_only) {
         upgrade_print_prefixed_lines(cmd, "can't: ", obstacles);
@@ -291,7 +291,7 @@ gboolean cmd_node_upgrade(const CommandContext *cmd, GError **error)
     if (idle)
         return TRUE;
 
-    if (!cli_ask_to_continue(cmd, "installed", error))
+    if (!command_ask_to_continue(cmd, "installed", error))
         return FALSE;
     return install_updates(cmd, connection, error);
 }

@@ -17,9 +17,10 @@ WIRE_STRUCT(UpdatesArguments, updates_arguments, UPDATES)
 WIRE_STRUCT(UpgradeArguments, upgrade_arguments, UPGRADE)
 /* clang-format on */
 
-CommandFunction cmd_node_updates, cmd_node_upgrade;                       /* updates.c */
-CommandFunction cmd_node_reboot, cmd_node_shutdown, cmd_cluster_shutdown; /* power.c */
-CommandFunction cmd_node_upgrade_all;                                     /* rolling.c */
+CommandFunction command_node_updates, command_node_upgrade; /* updates.c */
+CommandFunction command_node_reboot, command_node_shutdown,
+    command_cluster_shutdown;             /* power.c */
+CommandFunction command_node_upgrade_all; /* rolling.c */
 
 /* ---- updates.c ---- */
 

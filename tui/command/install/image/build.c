@@ -122,12 +122,12 @@ static gboolean make_image(const CommandContext *cmd, const InstallerBuildArgume
     if (!check_space(workspace, error))
         return FALSE;
 
-    cli_print_text(cmd, "Installing Debian 13 and Gantry %s into the image.\n",
-                   packages->version);
+    command_print_prose(cmd, "Installing Debian 13 and Gantry %s into the image.\n",
+                        packages->version);
     if (!system_build(workspace, packages, given->mirror, error))
         return FALSE;
 
-    cli_print_text(cmd, "Packing the image.\n");
+    command_print_prose(cmd, "Packing the image.\n");
     return iso_build(workspace, packages->version, settings, output, error);
 }
 
@@ -136,11 +136,11 @@ static gboolean print_result(const CommandContext *cmd, const char *file, gboole
     json_t *result = json_pack("{s:s, s:b}", "file", file, "unattended", unattended);
     const char *behavior =
         unattended ? "installs Gantry without asking" : "opens the installer";
-    return cli_print_text_or_data(cmd, result, "%s is ready. A machine that boots it %s.\n",
-                                  file, behavior);
+    return command_print_prose_or_data(
+        cmd, result, "%s is ready. A machine that boots it %s.\n", file, behavior);
 }
 
-gboolean cmd_installer_build(const CommandContext *cmd, GError **error)
+gboolean command_installer_build(const CommandContext *cmd, GError **error)
 {
     const InstallerBuildArguments given = installer_build_arguments(cmd->params);
     if (!check_arguments(&given, error))
@@ -164,7 +164,8 @@ gboolean cmd_installer_build(const CommandContext *cmd, GError **error)
 
     /* Answers can hold a password's hash and a cluster's code. */
     if (fchmod(image.descriptor, answers ? 0600 : 0644) != 0)
-        cmd_print_notice("cannot set the permissions of %s: %s", given.file, g_strerror(errno));
+        command_print_notice("cannot set the permissions of %s: %s", given.file,
+                             g_strerror(errno));
 
     if (!atomic_file_sync_and_rename(&image, error))
         return FALSE;

@@ -20,4 +20,4 @@
 WIRE_STRUCT(InstallerBuildArguments, installer_build_arguments, INSTALLER_BUILD)
 /* clang-format on */
 
-CommandFunction cmd_installer_build;
+CommandFunction command_installer_build;

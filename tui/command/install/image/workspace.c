@@ -41,7 +41,7 @@ void workspace_free(Workspace *workspace)
 {
     g_autoptr(GError) failure = NULL;
     if (!dir_tree_remove(workspace->directory, &failure))
-        cmd_print_notice("%s is left behind: %s", workspace->directory, failure->message);
+        command_print_notice("%s is left behind: %s", workspace->directory, failure->message);
 
     g_string_chunk_free(workspace->paths);
     g_free(workspace->directory);
