@@ -2,8 +2,11 @@
 
 #include "agent/store/document.h"
 #include "backend/base/error.h"
+#include "backend/store/documents.h"
 #include "backend/wire/message.h"
 #include "backend/wire/remedy.h"
+
+#include <string.h>
 
 json_t *encryption_list_keys(const Store *store)
 {
@@ -40,4 +43,28 @@ BackupKey *encryption_key_unseal(const SecretKey *node, const json_t *document, 
         "the key %s (%.*s) has not reached this node: start a node that has it, "
         "or add its key file with 'gantry backup key-import'",
         key.name, BACKUP_KEY_SHORT, key.fingerprint);
+}
+
+StoreTransaction *encryption_build_pre_join_key(const Store *store)
+{
+    const GArray *alone = store_get_pre_join_documents(store);
+    if (!alone)
+        return NULL;
+
+    ARRAY_EACH (const StoreWrite, old, alone) {
+        if (!g_str_has_prefix(old->path, ENCRYPTION_KEYS "/") || store_get(store, old->path))
+            continue;
+
+        g_autoptr(json_t) document = document_parse(old->content);
+        const EncryptionKey key = encryption_key(document);
+        if (!key.name)
+            continue;
+
+        /* A name has at most 64 characters. */
+        const char *hex = old->path + strlen(ENCRYPTION_KEYS "/");
+        g_autofree char *name = g_strdup_printf("%.55s-%.8s", key.name, hex);
+        wire_set_string(document, "name", name);
+        return document_replace(store, old->path, document);
+    }
+    return NULL;
 }

@@ -37,3 +37,6 @@ json_t *encryption_describe(const Store *store, const char *storage);
 /* Decrypts the backup encryption key in a store document with this node's secret key. Fails
  * with WIRE_ERROR_UNAVAILABLE if it was not sealed for this node. */
 BackupKey *encryption_key_unseal(const SecretKey *node, const json_t *document, GError **error);
+/* Returns a transaction that adds one of this node's keys from before its join to the cluster,
+ * or NULL if the cluster has them all. The name gets a suffix, to clash with no other. */
+StoreTransaction *encryption_build_pre_join_key(const Store *store);

@@ -34,14 +34,18 @@ def made(lab, one):
 
 
 def joined(lab, nodes):
+    backup_key = nodes[1].rpc.call("backup.key_create", name="offsite")["fingerprint"]
     before = nodes[0].file()
     said = gantry(lab, "-H", "node1", "cluster", "join", "node2", "node3")
     check("without a terminal the plan is shown and nothing done",
           said.returncode != 0 and "node3" in said.stdout and "--yes" in said.stderr, said)
     same("the file is as before", before, nodes[0].file())
+    holds("the plan names a joiner's backup key", "offsite", said.stdout)
     works("two nodes join", gantry(lab, "-H", "node1", "cluster", "join", "node2", "node3", "--yes"))
     settled("joined", nodes, True, 3)
     alike("joined", nodes)
+    becomes("the cluster gets the joiner's backup key", [(backup_key, "available")],
+            lambda: [(key["fingerprint"], key["state"]) for key in nodes[0].rpc.call("backup.keys")["keys"]])
     keys = {lab.sh("sha256sum </etc/corosync/authkey", node=node.name) for node in nodes}
     check("they have one key", len(keys) == 1)
     for node in nodes:

@@ -1,12 +1,32 @@
 #include "agent/guest/inventory/documents_private.h"
+#include "agent/storage/encryption.h"
 #include "agent/store/document.h"
 #include "agent/store/guest_record.h"
+#include "backend/base/error.h"
 #include "backend/base/text.h"
 #include "backend/wire/message.h"
 
 static gint compare_vmid_claims_by_number(gconstpointer a, gconstpointer b)
 {
     return ((const GuestVmidClaim *)a)->number - ((const GuestVmidClaim *)b)->number;
+}
+
+/* After other failures, the next flush tries again. */
+static void on_backup_key_carried_over(guint64 revision, const GError *error, gpointer user)
+{
+    if (!error || wire_error_code(error) == WIRE_ERROR_CONFLICT)
+        guest_documents_schedule_flush(user);
+}
+
+/* The documents from before a join may hold the only copy of a backup key, so they stay until
+ * the cluster has every key. */
+static void retire_pre_join_documents(GuestDocuments *documents, gboolean guests_written)
+{
+    StoreTransaction *transaction = encryption_build_pre_join_key(documents->store);
+    if (transaction)
+        store_commit(documents->store, transaction, on_backup_key_carried_over, documents);
+    else if (guests_written)
+        store_delete_pre_join_documents(documents->store);
 }
 
 /* Flushes pending writes in order of guest number, so that a join plan can predict the number
@@ -32,9 +52,9 @@ static gboolean on_flush(gpointer user)
             guest_vmid_claim_write_document(documents, owner);
     }
 
-    if (all && store_state(documents->store) == STORE_WORKING &&
+    if (store_state(documents->store) == STORE_WORKING &&
         store_get_pre_join_documents(documents->store))
-        store_delete_pre_join_documents(documents->store);
+        retire_pre_join_documents(documents, all);
     return G_SOURCE_REMOVE;
 }
 

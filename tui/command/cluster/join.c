@@ -294,6 +294,18 @@ static void append_renumbered_guests(GString *text, const Join *join)
     }
 }
 
+static void append_backup_keys(GString *text, const Join *join, const JoiningNode *joiner)
+{
+    g_autoptr(json_t) answer =
+        command_call_rpc(join->cmd, joiner->connection, "backup.keys", NULL, NULL);
+    JSON_EACH (key, json_object_get(answer, "keys"))
+        g_string_append_printf(
+            text,
+            "\n%s has the backup key %s, which the cluster gets. Before Gantry "
+            "0.4.0, a node loses it instead: save it with 'gantry backup key-export'.\n",
+            joiner->name, wire_get_string(key, "name", ""));
+}
+
 static void print_plan(const Join *join)
 {
     size_t size = json_array_size(join->status.nodes);
@@ -314,6 +326,9 @@ static void print_plan(const Join *join)
     if (size == 1)
         g_string_append(text, "The single-node cluster loses quorum for a few seconds, until "
                               "the first node has joined.\n");
+
+    PTR_EACH (const JoiningNode, joiner, join->joiners)
+        append_backup_keys(text, join, joiner);
 
     gsize usual = text->len;
     append_renumbered_guests(text, join);
