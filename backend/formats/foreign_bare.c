@@ -67,7 +67,7 @@ static void refuse_image_with_newer_snapshots(RestoreSource *source, const Impor
 static void check_files_next_to_image(RestoreSource *source, const ImportFile *file,
                                       const ForeignDisk *disk)
 {
-    g_auto(GStrv) names = import_file_list_siblings(file);
+    g_auto(GStrv) names = import_file_list_siblings(file, NULL); /* a failure has its warning */
     g_autofree char *shown = wire_text_sanitize(file->name, -1, FALSE);
 
     refuse_image_with_newer_snapshots(source, file, disk, names);

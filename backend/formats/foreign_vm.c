@@ -386,6 +386,24 @@ static void refuse_disks_sharing_data_file(ForeignVm *vm, const Drive *drive)
     }
 }
 
+/* A hypervisor host needs no listing: it reports the VM's state and current disks itself. */
+static void warn_if_folder_unlistable(ForeignVm *vm, const ImportFile *file, const char *name)
+{
+    if (!file->origin || file->origin->ops->open_absolute)
+        return;
+
+    g_autoptr(GError) failure = NULL;
+    g_strfreev(import_file_list_siblings(file, &failure));
+    if (!failure)
+        return;
+
+    g_autofree char *reason = wire_text_sanitize(failure->message, -1, FALSE);
+    restore_source_add_warning(&vm->base,
+                               "the folder of %s cannot be listed (%s): check that the VM "
+                               "is shut down, and has no newer snapshots",
+                               name, reason);
+}
+
 GuestDiskSpec *foreign_vm_add_disk(ForeignVm *vm, const char *address,
                                    ForeignController controller, ImportFile *file,
                                    guint64 capacity, const Job *job, GError **error)
@@ -414,6 +432,7 @@ GuestDiskSpec *foreign_vm_add_disk(ForeignVm *vm, const char *address,
 
     vm->base.stored += content->stored;
     refuse_disks_sharing_data_file(vm, drive);
+    warn_if_folder_unlistable(vm, file, name);
     if (content->misnamed_extent)
         restore_source_add_warning(
             &vm->base,

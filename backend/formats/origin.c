@@ -222,12 +222,14 @@ gboolean import_file_find_data_extent(ImportFile *file, guint64 offset, guint64 
     return TRUE;
 }
 
-GStrv import_file_list_siblings(const ImportFile *file)
+GStrv import_file_list_siblings(const ImportFile *file, GError **error)
 {
     ImportOrigin *origin = file->origin;
     const char *slash = strrchr(file->name, '/');
     g_autofree char *folder = g_strndup(file->name, slash ? (size_t)(slash - file->name) : 0);
-    return origin && origin->ops->list ? origin->ops->list(origin, folder, NULL) : NULL;
+    if (!origin || !origin->ops->list)
+        return NULL;
+    return origin->ops->list(origin, folder, error);
 }
 
 /* Does not look for VMware's .lck file when importing from a hypervisor host, since that host
@@ -236,11 +238,13 @@ gboolean import_file_check_no_vmware_lock(const ImportFile *file, GError **error
 {
     g_autofree char *name = g_path_get_basename(file->name),
                     *lock = g_strconcat(name, ".lck", NULL);
-    g_auto(GStrv) names = file->origin && !file->origin->ops->open_absolute
-                              ? import_file_list_siblings(file)
-                              : NULL;
-    return !names || !g_strv_contains((const char *const *)names, lock) ||
-           wire_fail(error, WIRE_ERROR_STATE,
+    if (!file->origin || file->origin->ops->open_absolute)
+        return TRUE;
+
+    g_auto(GStrv) names = import_file_list_siblings(file, NULL);
+    if (!names || !g_strv_contains((const char *const *)names, lock))
+        return TRUE;
+    return wire_fail(error, WIRE_ERROR_STATE,
                      "%s is in use: shut the VM down, and close it in VMware. If that is done, "
                      "remove %s",
                      file->name, lock);

@@ -110,9 +110,11 @@ gboolean import_file_read(ImportFile *file, guint64 offset, void *data, size_t l
  * *begin and *end to the file's size. */
 gboolean import_file_find_data_extent(ImportFile *file, guint64 offset, guint64 *begin,
                                       guint64 *end, GError **error);
-/* Returns the names in the file's directory; NULL if the import source cannot list them. */
-GStrv import_file_list_siblings(const ImportFile *file);
-/* Fails with WIRE_ERROR_STATE if a VMware lock exists next to the file. */
+/* Returns the names in the file's directory; NULL if the import source has no listings,
+ * and NULL with *error if the listing fails. */
+GStrv import_file_list_siblings(const ImportFile *file, GError **error);
+/* Fails with WIRE_ERROR_STATE if a VMware lock exists next to the file. A folder that cannot be
+ * listed passes: foreign_vm_add_disk() warns of it. */
 gboolean import_file_check_no_vmware_lock(const ImportFile *file, GError **error);
 /* Reads a whole file and appends a NUL, which the size does not include. Fails with
  * WIRE_ERROR_LIMIT if it is larger than max. */

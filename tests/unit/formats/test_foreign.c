@@ -493,6 +493,27 @@ static void test_old_disks(void)
     g_assert_cmpuint(newest->warnings->len, ==, 1); /* that its snapshots are left out */
 }
 
+static GStrv refuse_listing(ImportOrigin *origin, const char *folder, GError **error)
+{
+    return wire_fail_null(error, WIRE_ERROR_FAILED, "no listing");
+}
+
+/* File modes would not stop root. */
+static void test_unlistable_folder(void)
+{
+    static ImportOriginOps ops;
+    g_autoptr(ImportFile) file = import_file_new_for_path("stream.vmdk", NULL);
+    ops = *file->origin->ops;
+    ops.list = refuse_listing;
+    file->origin->ops = &ops;
+
+    const ImportFormat *format = import_format_detect(file, NULL);
+    g_autoptr(RestoreSource) source = format->open(&(ImportSourceRef){file}, NULL, NULL, NULL);
+    g_assert_nonnull(source);
+    g_assert_cmpuint(source->warnings->len, >, 0);
+    g_assert_nonnull(strstr(source->warnings->pdata[0], "no listing"));
+}
+
 static void test_in_use(void)
 {
     g_autoptr(GError) error = NULL;
@@ -756,6 +777,7 @@ int main(int argc, char **argv)
     g_test_add_func("/foreign/doubts", test_doubts);
     g_test_add_func("/foreign/old-disks", test_old_disks);
     g_test_add_func("/foreign/in-use", test_in_use);
+    g_test_add_func("/foreign/unlistable-folder", test_unlistable_folder);
     g_test_add_func("/foreign/units", test_units);
     g_test_add_func("/foreign/vmx", test_vmx);
     g_test_add_func("/foreign/controllers", test_controllers);
