@@ -511,7 +511,7 @@ static void test_revoked_certificate(gconstpointer type)
 
     g_autoptr(GPtrArray) known = known_hosts_new();
     g_autofree char *marked = g_strconcat("@revoked * ", signed_key, NULL);
-    known_hosts_load_from_text(known, marked, "test", "node1");
+    g_assert_true(known_hosts_load_from_text(known, marked, "test", "node1", NULL));
     g_assert_nonnull(
         known_hosts_find_entry(known, KNOWN_MARK_REVOKED, NULL, strchr(key, ' ') + 1));
 
@@ -522,12 +522,31 @@ static void test_revoked_certificate(gconstpointer type)
     g_assert_cmpstr(fault, ==, "node1 is not one of its principals");
 }
 
+static void test_failing_keygen(void)
+{
+    g_autoptr(GPtrArray) known = known_hosts_new();
+    g_assert_true(known_hosts_load_from_text(known, "", "test", "node1", NULL));
+
+    g_autofree char *search_path = g_strdup(g_getenv("PATH"));
+    g_autofree char *folder = g_dir_make_tmp(NULL, NULL);
+    g_autofree char *keygen = g_build_filename(folder, "ssh-keygen", NULL);
+    g_assert_true(g_file_set_contents_full(keygen, "#!/bin/sh\nexit 255\n", -1,
+                                           G_FILE_SET_CONTENTS_NONE, 0700, NULL));
+    g_assert_true(g_setenv("PATH", folder, TRUE));
+    g_assert_false(known_hosts_load_from_text(known, "", "test", "node1", NULL));
+
+    g_assert_true(g_setenv("PATH", search_path, TRUE));
+    g_assert_cmpint(unlink(keygen), ==, 0);
+    g_assert_cmpint(rmdir(folder), ==, 0);
+}
+
 int main(int argc, char **argv)
 {
     g_test_init(&argc, &argv, NULL);
     signal(SIGPIPE, SIG_IGN);
 
     g_test_add_func("/connection/target", test_targets);
+    g_test_add_func("/connection/failing-keygen", test_failing_keygen);
     g_test_add_func("/connection/target/bad", test_bad_targets);
     g_test_add_func("/connection/ssh-config", test_ssh_config);
     g_test_add_func("/connection/forged-certificate", test_forged_certificate);

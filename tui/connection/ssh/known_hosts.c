@@ -11,6 +11,7 @@
 #include <glib/gstdio.h>
 #include <libssh/libssh.h>
 #include <string.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 enum { FILE_MAX = 16 << 20 };
@@ -57,7 +58,8 @@ static void parse_known_hosts_line(GPtrArray *keys, const char *line, const char
 }
 
 /* The fallback for when ssh-keygen is missing. */
-static void read_keys_without_keygen(GPtrArray *keys, const char *file, const char *host)
+static void read_keys_without_keygen(GPtrArray *keys, const char *file, const char *source,
+                                     const char *host)
 {
     g_autofree char *text = NULL;
     gsize length;
@@ -75,7 +77,7 @@ static void read_keys_without_keygen(GPtrArray *keys, const char *file, const ch
             continue;
 
         ssh_knownhosts_entry_free(entry);
-        parse_known_hosts_line(keys, lines[i], file, number);
+        parse_known_hosts_line(keys, lines[i], source, number);
     }
 }
 
@@ -114,31 +116,47 @@ static void parse_keygen_output(GPtrArray *keys, const char *output, const char 
     }
 }
 
-/* A missing file has no entries. */
-static void load_file(GPtrArray *keys, const char *file, const char *host)
+/* As in ssh, a missing or unreadable file has no entries. source names it in messages. */
+static gboolean load_file(GPtrArray *keys, const char *file, const char *source,
+                          const char *host, GError **error)
 {
-    const char *arguments[] = {"ssh-keygen", "-F", host, "-f", file, NULL};
+    enum { KEYGEN_NO_MATCH = 1 };
     if (access(file, R_OK) != 0)
-        return;
+        return TRUE;
 
+    g_autofree char *keygen = g_find_program_in_path("ssh-keygen");
+    if (!keygen) {
+        read_keys_without_keygen(keys, file, source, host);
+        return TRUE;
+    }
+
+    const char *arguments[] = {"ssh-keygen", "-F", host, "-f", file, NULL};
+    int status = -1;
+    g_autofree char *messages = NULL;
     g_autofree char *output =
-        local_run_program(arguments, LOCAL_PROGRAM_SECONDS, NULL, NULL, NULL);
-    if (output)
-        parse_keygen_output(keys, output, file);
-    else
-        read_keys_without_keygen(keys, file, host);
+        local_run_program(arguments, LOCAL_PROGRAM_SECONDS, &status, &messages, error);
+    if (!output)
+        return wire_fail_prefix(error, "cannot look up %s in %s: ", host, source);
+    if (!WIFEXITED(status) || WEXITSTATUS(status) > KEYGEN_NO_MATCH)
+        return wire_fail(error, WIRE_ERROR_AUTH, "ssh-keygen failed to look up %s in %s: %s",
+                         host, source,
+                         messages && *messages ? messages : "check that 'ssh-keygen -F' works");
+
+    parse_keygen_output(keys, output, source);
+    return TRUE;
 }
 
-GPtrArray *known_hosts_load_for_host(const SshConfig *config, const char *host)
+GPtrArray *known_hosts_load_for_host(const SshConfig *config, const char *host, GError **error)
 {
     static const char *const keywords[] = {"userknownhostsfile", "globalknownhostsfile"};
-    GPtrArray *known = known_hosts_new();
+    g_autoptr(GPtrArray) known = known_hosts_new();
     for (size_t i = 0; i < G_N_ELEMENTS(keywords); i++) {
         g_auto(GStrv) files = ssh_config_paths(config, keywords[i]);
         for (char **file = files; *file; file++)
-            load_file(known, *file, host);
+            if (!load_file(known, *file, *file, host, error))
+                return NULL;
     }
-    return known;
+    return g_steal_pointer(&known);
 }
 
 char *known_hosts_name_without_port(const SshConfig *config)
@@ -165,16 +183,29 @@ gboolean known_hosts_has_target(const char *ssh_config, const char *text)
         return FALSE;
 
     g_autofree char *name = known_hosts_name(config);
-    g_autoptr(GPtrArray) known = known_hosts_load_for_host(config, name);
+    g_autoptr(GPtrArray) known = known_hosts_load_for_host(config, name, NULL);
     return known_hosts_find_entry(known, NULL, NULL, NULL) != NULL;
 }
 
-void known_hosts_load_from_text(GPtrArray *keys, const char *text, const char *source,
-                                const char *host)
+gboolean known_hosts_load_from_text(GPtrArray *keys, const char *text, const char *source,
+                                    const char *host, GError **error)
 {
-    const char *const find[] = {"ssh-keygen", "-F", host, "-f", KEYGEN_INPUT, NULL};
-    g_autofree char *output = keygen_run(find, text);
-    parse_keygen_output(keys, output, source);
+    g_autofree char *path = NULL;
+    g_autoptr(GError) failure = NULL;
+    g_auto(Descriptor) file = g_file_open_tmp("gantry-key-XXXXXX", &path, &failure);
+    if (file < 0)
+        return wire_fail(error, WIRE_ERROR_STORAGE, "cannot look up %s in %s: %s", host, source,
+                         failure->message);
+
+    gboolean loaded;
+    if (io_write_text(file, text))
+        loaded = load_file(keys, path, source, host, error);
+    else
+        loaded = wire_fail_errno(error, WIRE_ERROR_STORAGE,
+                                 "cannot write the keys from %s to %s", source, path);
+
+    (void)g_unlink(path);
+    return loaded;
 }
 
 const KnownKey *known_hosts_find_entry(const GPtrArray *keys, const char *marker,

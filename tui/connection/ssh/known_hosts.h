@@ -19,12 +19,14 @@ typedef struct {
 } KnownKey;
 
 /* Appends the entries for a host ("host" or "[host]:port") among lines printed by a program to
- * an array of KnownKey. source names the lines in messages. */
-void known_hosts_load_from_text(GPtrArray *keys, const char *text, const char *source,
-                                const char *host);
+ * an array of KnownKey. source names the lines in messages. Fails if ssh-keygen does, since a
+ * revoked key could be missed. */
+gboolean known_hosts_load_from_text(GPtrArray *keys, const char *text, const char *source,
+                                    const char *host, GError **error);
 GPtrArray *known_hosts_new(void);
-/* Returns a new array with a host's entries from all files that the configuration names. */
-GPtrArray *known_hosts_load_for_host(const SshConfig *config, const char *host);
+/* Returns a new array with a host's entries from all files that the configuration names, or
+ * NULL if ssh-keygen fails. */
+GPtrArray *known_hosts_load_for_host(const SshConfig *config, const char *host, GError **error);
 
 /* Return the configured host's name in known_hosts, and the same without a port, as
  * certificates have it. The caller frees them. */

@@ -146,8 +146,8 @@ static gboolean run_known_hosts_command(Tunnel *tunnel, const ServerKey *server_
         return wire_fail(error, WIRE_ERROR_AUTH, "%s: the KnownHostsCommand %s failed",
                          tunnel->target->name, argv[0]);
 
-    known_hosts_load_from_text(tunnel->known, output, "KnownHostsCommand", tunnel->known_name);
-    return TRUE;
+    return known_hosts_load_from_text(tunnel->known, output, "KnownHostsCommand",
+                                      tunnel->known_name, error);
 }
 
 /* Finds a known_hosts entry with this marker (e.g. @revoked) for the host's port or port 22. */
@@ -188,9 +188,16 @@ gboolean tunnel_load_host_keys(Tunnel *tunnel, GError **error)
 {
     g_autofree char *name = known_hosts_name_without_port(tunnel->config);
     tunnel->known_name = known_hosts_name(tunnel->config);
-    tunnel->known = known_hosts_load_for_host(tunnel->config, tunnel->known_name);
-    if (!g_str_equal(name, tunnel->known_name))
-        tunnel->known_bare = known_hosts_load_for_host(tunnel->config, name);
+    tunnel->known = known_hosts_load_for_host(tunnel->config, tunnel->known_name, error);
+    if (!tunnel->known)
+        return FALSE;
+
+    if (!g_str_equal(name, tunnel->known_name)) {
+        tunnel->known_bare = known_hosts_load_for_host(tunnel->config, name, error);
+        if (!tunnel->known_bare)
+            return FALSE;
+    }
+
     if (!run_known_hosts_command(tunnel, NULL, error))
         return FALSE;
 
