@@ -222,6 +222,9 @@ static gboolean prepare_reboot(NodeUpgrade *turn, GError **error)
         return FALSE;
 
     g_autoptr(json_t) plan = maintenance_predict_downtime(&turn->task, TRUE, TRUE, error);
+    if (!plan)
+        return FALSE;
+
     WIRE_EACH (downtime_guest, guest, downtime_plan(plan).guests) {
         if (guest.obstacle && !turn->options.skip)
             return fail_cannot_migrate(&guest, error);
@@ -232,8 +235,6 @@ static gboolean prepare_reboot(NodeUpgrade *turn, GError **error)
                                  &(RollingNode){.boot = id,
                                                 .stopped = wire_strings_from_json(stopped),
                                                 .given.stopped = true});
-    if (!plan)
-        return FALSE;
 
     /* Migrate the guests that were started here since the drain. */
     return maintenance_drain_node(&turn->task, plan, error);
