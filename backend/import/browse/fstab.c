@@ -45,6 +45,7 @@ const GuestDiskSpec *fstab_find_disk(const GuestSpec *spec, const char *device)
 {
     const gboolean virtio = g_str_has_prefix(device, "/dev/vd");
     g_autoptr(GPtrArray) disks = g_ptr_array_new();
+
     for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
         if (!is_hard_disk_of_bus_class(disk, virtio))
             continue;
@@ -54,6 +55,7 @@ const GuestDiskSpec *fstab_find_disk(const GuestSpec *spec, const char *device)
         g_ptr_array_add(disks, disk);
     }
     g_ptr_array_sort(disks, compare_disks);
+
     guint number = 0; /* the drive letters as a number: a is 1 */
     for (const char *letter = strchr(device + strlen("/dev/"), 'd') + 1;
          g_ascii_islower(*letter) && number <= disks->len; letter++)
