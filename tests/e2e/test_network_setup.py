@@ -14,6 +14,7 @@ ROUTER, SECOND, NOBODY = "192.0.2.254", "192.0.2.253", "192.0.2.99"
 STATIC = {"ports": "eno1", "address": "192.0.2.1/24", "gateway": ROUTER}
 # A check waits only three seconds, so it may fail on a busy machine.
 TESTED = [f"(ok|failed) +{name}" for name in ("gateway", "dns", "time")]
+SET_UP = [LAB_COMMAND, "run", "node1", "env", "TERM=linux", "LC_ALL=C.UTF-8", "gantry", "--view", "setup", "local"]
 WIRING = f"""ip link delete vmbr0; ip netns add router
 for n in 1 2; do ip link add eno$n type veth peer name port$n netns router; done
 ip -n router address add {ROUTER}/24 dev port1; ip -n router address add {SECOND}/24 dev port1
@@ -62,8 +63,7 @@ def failures(lab, *words):
 
 def page(lab):
     new_machine(lab)
-    command = [LAB_COMMAND, "run", "node1", "env", "TERM=linux", "LC_ALL=C.UTF-8", "gantry", "--view", "setup", "local"]
-    with Terminal(size=(80, 25), command=command) as screen:
+    with Terminal(size=(80, 25), command=SET_UP) as screen:
         with proves("the network is the next step, and its page shows which port has a cable"):
             screen.shows("Host name +node1 +done", "Network .* next", "Bridge .* to do")
             select(screen, "Network")
@@ -97,6 +97,13 @@ def page(lab):
             until(is_garbled, screen.screen)
             until(lambda: screen.lines()[1:-1] == before, screen.screen)
         check("and the top row is whole", "1/1 node" in screen.lines()[0], screen.screen())
+
+
+def frame(lab):
+    with Terminal(size=(100, 37), command=SET_UP) as screen, proves("the frame goes on beside a dialog"):
+        screen.shows("Host name +node1")
+        select(screen, "Password")
+        screen.go("Enter", "^│ +│.*Once more.*│ +│$")
 
 
 def faults(lab):
@@ -162,4 +169,4 @@ def resolvconf(lab):
     check("the file is still resolvconf's", lab.try_run("test", "-L", "/etc/resolv.conf").returncode == 0)
 
 
-lib.run_cases([page, faults, dhcp, resolvconf], prepare=prepare)
+lib.run_cases([page, frame, faults, dhcp, resolvconf], prepare=prepare)

@@ -133,6 +133,19 @@ Box draw_get_centred_box(const Screen *screen, int rows, int columns)
     return box;
 }
 
+bool draw_box_is_filled_with(const Screen *screen, Box box, Glyph glyph)
+{
+    for (int row = box.row; row < box.row + box.rows; row++) {
+        for (int column = box.column; column < box.column + box.columns; column++) {
+            wchar_t text[2] = {0};
+            (void)mvwinnwstr(stdscr, row, column, text, 1);
+            if (text[0] != glyph_char(glyph, &screen->glyphs))
+                return false;
+        }
+    }
+    return true;
+}
+
 void draw_set_box_style(Screen *screen, Box box, Role role)
 {
     int columns = box.columns, pair = screen->styles[role].pair;

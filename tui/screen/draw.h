@@ -26,6 +26,8 @@ void draw_glyph(Screen *screen, int row, int column, Role role, Glyph glyph);
 /* Draws one trusted character, e.g. of a chart. It must be one column wide. */
 void draw_char(Screen *screen, int row, int column, Role role, wchar_t sign);
 void draw_blank_box(Screen *screen, Box box, Role role);
+/* Returns whether each cell of the box shows the glyph. */
+bool draw_box_is_filled_with(const Screen *screen, Box box, Glyph glyph);
 /* Changes the role of the cells already drawn in the box. */
 void draw_set_box_style(Screen *screen, Box box, Role role);
 /* Puts the selection bar behind what is drawn in the box's first row. */

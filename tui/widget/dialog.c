@@ -10,6 +10,9 @@ enum { HEAD_ROWS = 2, LOW_SCREEN = 20 };
 /* A strip of the view that is no larger than this shows only pieces of frames and words. */
 enum { SLIVER_COLUMNS = 12, SLIVER_ROWS = 1 };
 
+/* With this many columns beside a dialog, the sides of the view's frame stay. */
+enum { FRAME_MARGIN = 3 };
+
 static Box get_dialog_area(const Screen *screen)
 {
     const int top = screen_rows(screen) < LOW_SCREEN ? 0 : HEAD_ROWS;
@@ -23,6 +26,16 @@ Box dialog_place(const Screen *screen, int rows, int columns)
     Box box = draw_get_centred_box(screen, MIN(rows, area.rows), columns);
     box.row = area.row + (area.rows - box.rows) / 2;
     return box;
+}
+
+static bool is_within_frame(const Screen *screen, Box band)
+{
+    Box edge = {.row = band.row, .rows = band.rows, .columns = 1};
+    if (!draw_box_is_filled_with(screen, edge, GLYPH_VERTICAL))
+        return false;
+
+    edge.column = band.columns - 1;
+    return draw_box_is_filled_with(screen, edge, GLYPH_VERTICAL);
 }
 
 static void blank_slivers(Screen *screen, Box box)
@@ -39,8 +52,13 @@ static void blank_slivers(Screen *screen, Box box)
         top = area.row;
     if (area.row + area.rows - end <= SLIVER_ROWS)
         end = area.row + area.rows;
-    draw_blank_box(screen, (Box){.row = top, .rows = end - top, .columns = area.columns},
-                   ROLE_TEXT);
+
+    Box band = {.row = top, .rows = end - top, .columns = area.columns};
+    if (box.column >= FRAME_MARGIN && is_within_frame(screen, band)) {
+        band.column++;
+        band.columns -= 2;
+    }
+    draw_blank_box(screen, band, ROLE_TEXT);
 }
 
 Box dialog_draw_frame(Screen *screen, int rows, int columns, Role role, const char *title,
