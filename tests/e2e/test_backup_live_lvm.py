@@ -5,6 +5,7 @@
 import kernel_lab
 import lib
 from live_restore import Vm
+from making import IMAGES
 
 
 def restore(lab, rpc, vm, storage, stops):
@@ -29,6 +30,7 @@ def test(lab):
     lab.thin_pool()
     lab.sh('yes old | dd of="$1" bs=1M seek=1 count=40 iflag=fullblock conv=fsync && vgcreate -q wide "$1"',
            lab.disk("128M"))
+    rpc.call("storage.add", storage="local", kind="dir", path=IMAGES)
     rpc.call("storage.add", storage="wide", kind="lvm", group="wide")
     rpc.call("storage.add", storage="fast", kind="lvmthin", group="fast", pool="pool")
 
