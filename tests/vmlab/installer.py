@@ -8,7 +8,8 @@
     degraded   boots node1 from each half of its mirror
 
 Each stage can run alone, from the image and disks that earlier ones have saved in $VMLAB/installer. Pictures of the
-screens are there too. With VMLAB_KEEP=yes the servers stay on after a failure.
+screens are there too. answers and keyboard can run at the same time.
+With VMLAB_KEEP=yes the servers stay on after a failure.
 """
 import os
 import pathlib
@@ -39,6 +40,10 @@ disks:
   use: ["SINGLE*"]
 cluster:
   create: lab
+keyboard: de
+apt:
+  repository: http://127.0.0.1:8000
+  {signing_key}
 finish: poweroff
 """
 
@@ -98,10 +103,25 @@ def check_image():
 
 # ---- answers ----
 
+def make_repository():
+    """Returns the line for the answers that has its key."""
+    shutil.rmtree(SHARED / "site", ignore_errors=True)
+    with tempfile.TemporaryDirectory(dir="/tmp") as home:
+        env = dict(os.environ, GNUPGHOME=home)
+        try:
+            output("gpg", "--batch", "--passphrase=", "--quick-generate-key", "anna@example.org", "ed25519", env=env)
+            return output(f"{whole.HERE}/../../debian/make-repository", SHARED / "site", "anna@example.org",
+                          *pathlib.Path(whole.PLACE, "packages").glob("*.deb"), env=env)
+        finally:
+            output("gpgconf", "--kill", "gpg-agent", env=env)
+
+
 def boot_with_answers():
+    NODE2.pull_plug()
     if not (SHARED / "key").exists():
         output("ssh-keygen", "-t", "ed25519", "-N", "", "-f", SHARED / "key")
-    (PLACE / "node2.yaml").write_text(ANSWERS.format(node=NODE2, key=(SHARED / "key.pub").read_text().strip()))
+    key = (SHARED / "key.pub").read_text().strip()
+    (PLACE / "node2.yaml").write_text(ANSWERS.format(node=NODE2, key=key, signing_key=make_repository()))
     copy_image(CD, "--answers", PLACE / "node2.yaml")
 
     metal.blank_disk("SINGLE1")
@@ -155,6 +175,7 @@ def make_data_disk():
 
 
 def boot_stick():
+    NODE1.pull_plug()
     copy_image(STICK)
     make_data_disk()
     for serial in MIRROR:
@@ -163,9 +184,12 @@ def boot_stick():
     NODE1.start([*MIRROR, "DATA"], stick=STICK)
     await_menu(NODE1, "keyboard-menu")
     NODE1.press("ret")
-    with lib.proves("the installer appears on the serial line"):
-        NODE1.await_line("Host name")
-    skip_units(NODE1, "gantry-installer-screen@ttyS0 'libvirtd*'")
+    with lib.proves("the installer appears on the serial line, and takes keys there"):
+        NODE1.await_line("Etc/UTC")
+        NODE1.type_on_line("\r")
+        NODE1.await_line("Layout")
+    skip_units(NODE1, "gantry-installer-screen@ttyS0")
+    lib.same("the medium runs no libvirtd", "inactive", NODE1.ask("systemctl is-active libvirtd"))
     check_secure_boot()
 
 
@@ -244,7 +268,6 @@ def choose_disks():
 def install_by_hand():
     NODE1.press("y")
     see("Copying the system|stopped", "install-progress")
-    NODE1.run("systemctl kill --kill-whom=main -s STOP gantryd")  # the page's queries take most of the processor
     see("Restart now|stopped", "install-complete")
     if not lib.holds("node1 is installed", "is complete", NODE1.screen()):
         raise lib.Failed("there is no node to save")
@@ -277,6 +300,8 @@ def check_storages(node):
 
 
 def boot_installed():
+    NODE1.pull_plug()
+    NODE2.pull_plug()
     for serial in *MIRROR, "DATA", "SINGLE1":
         metal.restore_disk(serial)
 
@@ -288,7 +313,7 @@ def boot_installed():
             raise lib.Failed(f"the medium does not find {node.name} on its disks")
 
     for node in NODE2, NODE1:
-        skip_units(node, "serial-getty@ttyS0 'libvirt*'")
+        skip_units(node, "'libvirt*'")
         # With this script, enabling the unit reloads systemd three times, which outlasts the agent's patience here.
         node.run("until [ -w /etc ]; do sleep 3; done; rm /etc/init.d/corosync")
 
@@ -297,6 +322,9 @@ def check_installed():
     for node in NODE2, NODE1:
         await_first_boot(node)
         node.picture(f"{node.name}-first-page")
+        with lib.proves("its serial line offers a login"):
+            node.await_line("login:|log in")
+        skip_units(node, "serial-getty@ttyS0")
         lib.same("it runs from its disk, although the medium is in", "ext4", node.run("findmnt -no FSTYPE /"))
         lib.holds("its bridge has the address", f"{node.address}/24", node.run("ip -br address show vmbr0"))
         lib.holds("it has its DNS server", "nameserver 192.0.2.53", node.run("cat /etc/resolv.conf"))
@@ -307,9 +335,19 @@ def check_installed():
     identity = "cut -d' ' -f2 /etc/machine-id /etc/ssh/*_key.pub && grep ^Init /etc/iscsi/initiatorname.iscsi"
     lib.same("the nodes share no key or ID", set(), {*NODE1.run(identity).split()} & {*NODE2.run(identity).split()})
 
+
+def check_answers():
     NODE1.mount_shared()
     lib.same("the answers' key logs in, and their time zone is set", "+0100",
              NODE1.ask(f"ssh -qi /run/shared/key -o StrictHostKeyChecking=accept-new {NODE2.address} date -d @0 +%z"))
+    lib.holds("so is their keyboard, with Z in the top row", "0b7a",
+              NODE2.run("dumpkeys -n -C /dev/tty1 | grep '^keycode  21 '"))
+
+    NODE2.mount_shared()
+    NODE2.run("busybox httpd -p 127.0.0.1:8000 -h /run/shared/site >/dev/null 2>&1")
+    apt = "apt-get -o Dir::Etc::SourceList=sources.list.d/gantry.sources -o Dir::Etc::SourceParts=-"
+    with lib.proves("apt trusts their repository"):
+        NODE2.run(f"cd /tmp && {apt} update --error-on=any && {apt} download gantry && ls gantry_*.deb")
 
 
 def log_in():
@@ -319,6 +357,8 @@ def log_in():
         NODE1.type(answer)
         NODE1.press("ret")
     see("Cluster +none", "setup-installed")
+    lib.holds("Set up does not take missing package lists for no updates", "not checked yet",
+              NODE1.await_screen("Host name +node1"))
 
 
 def join_by_code():
@@ -336,7 +376,7 @@ def join_by_code():
     see("Go on", "join-plan")
     NODE1.press("y")
     NODE1.await_screen("Cluster +lab")
-    see(r"(?s)\A(?!.*give up)", "join-done")
+    see(r"(?s)\A(?!.*give up).*2/2 nodes.*Cluster +lab +done", "join-done")
 
     def members():
         return sorted(node["name"] for node in NODE2.gantry("api cluster.status")["nodes"] if node["member"])
@@ -356,7 +396,7 @@ def run_guest():
 
 
 def stage_cluster():
-    whole.steps(boot_installed, check_installed, log_in, join_by_code, run_guest)
+    whole.steps(boot_installed, check_installed, check_answers, log_in, join_by_code, run_guest)
     lib.check("the third disk is still untouched", is_unwritten("DATA"))
 
 
@@ -399,8 +439,10 @@ STAGES = {name.removeprefix("stage_"): stage for name, stage in globals().items(
 
 
 def pull_plugs():
-    NODE1.pull_plug()
-    NODE2.pull_plug()
+    """Spares a server that another run has started."""
+    for node in NODE1, NODE2:
+        if node.started:
+            node.pull_plug()
 
 
 def main(names):

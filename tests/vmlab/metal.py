@@ -57,6 +57,7 @@ class Server:
         self.address = f"192.0.2.1{number}"
         self.mac = f"52:54:00:00:00:0{number}"
         self.secure_boot = secure_boot
+        self.started = False  # by this process
         self.other_end = PLACE / f"node{3 - number}.cable"
 
     def file(self, suffix):
@@ -77,6 +78,7 @@ class Server:
     def start(self, disks, stick=None, cd=None):
         """It boots from the medium, or else from the first disk that it can."""
         self.pull_plug()
+        self.started = True
         SHARED.mkdir(parents=True, exist_ok=True)
 
         drives = []
@@ -173,6 +175,11 @@ class Server:
             return found
 
         return lib.until(search, f"{self.name} shows {pattern}", PATIENCE).group()
+
+    def type_on_line(self, text):
+        with self.connect("line") as stream:
+            print(text, end="", file=stream, flush=True)
+            stream.read(1)  # QEMU drops what it has not passed on when the connection ends
 
     def forget_line(self):
         os.truncate(self.file("log"), 0)
