@@ -85,6 +85,9 @@ static gboolean try_storage(const StorageAddParams *wanted, gboolean joined, GEr
         wire_array_add(json_object_get(settings, "nodes"), node);
     } else {
         settings = storage_add_params_json(wanted);
+        /* Unless a thin pool names them, containers would go to the system's partition. */
+        if (wanted->pool)
+            json_object_set_new(settings, "content", json_pack("[s,s]", "images", "rootdir"));
         if (joined)
             json_object_set_new(settings, "nodes", json_pack("[s]", node));
     }
