@@ -361,6 +361,12 @@ def log_in():
               NODE1.await_screen("Host name +node1"))
 
 
+def hasten_corosync():
+    """The member waits a minute. Here, enabling the unit and loading the program take longer."""
+    NODE1.run("echo 'cluster: {start: [systemctl, restart, corosync]}' >>/etc/gantry/gantryd.yaml && "
+              "systemctl reload gantryd && modprobe sctp && corosync -v")
+
+
 def join_by_code():
     invitation = NODE2.gantry("cluster invite")
     open_step("Cluster")
@@ -375,7 +381,8 @@ def join_by_code():
     NODE1.press("ret")
     see("Go on", "join-plan")
     NODE1.press("y")
-    NODE1.await_screen("Cluster +lab")
+    if "used up" in (screen := NODE1.await_screen("Cluster +lab +done|used up")):
+        raise lib.Failed(f"node1 did not join:\n{screen}")
     see(r"(?s)\A(?!.*give up).*2/2 nodes.*Cluster +lab +done", "join-done")
 
     def members():
@@ -384,19 +391,23 @@ def join_by_code():
 
 
 def run_guest():
+    NODE1.press("2")  # Set up's queries take most of the processor
+    NODE1.await_screen("─ Guests")
+    lib.until(lambda: NODE1.gantry("whoami"), "the agent answers", PATIENCE)
+
     shutil.copy(pathlib.Path(whole.tiny_vm()).with_name("rootfs.tar"), SHARED)
-    NODE1.run("install -Dt /var/lib/libvirt/images/template/cache /run/shared/rootfs.tar")
-    NODE1.run("gantry -H local guest create ct box --template local:vztmpl/rootfs.tar --disk 1G --start")
+    NODE1.run("gantry -H local guest create ct box --template /run/shared/rootfs.tar --disk 1G --start")
     lib.holds("a guest runs from the thin pool", "/dev/mapper/gantry-",
-              NODE1.ask("lxc-attach -n box -- grep ' / ' /proc/mounts"))
+              NODE1.ask("lxc-attach -n box -- /bin/busybox grep ' / ' /proc/mounts"))
 
     with lib.proves("it reaches node2 through the bridge"):
-        NODE1.run("lxc-attach -n box -- sh -ec 'ip link set eth0 up; ip address add 192.0.2.50/24 dev eth0; "
-                  f"ping -c 1 -W 60 {NODE2.address}'")
+        NODE1.run("lxc-attach -n box -- /bin/sh -ec 'PATH=/bin:/sbin; ip link set eth0 up; "
+                  f"ip address add 192.0.2.50/24 dev eth0; ping -c 1 -W 60 {NODE2.address}'")
+    see("box", "guests")
 
 
 def stage_cluster():
-    whole.steps(boot_installed, check_installed, check_answers, log_in, join_by_code, run_guest)
+    whole.steps(boot_installed, check_installed, check_answers, hasten_corosync, log_in, join_by_code, run_guest)
     lib.check("the third disk is still untouched", is_unwritten("DATA"))
 
 
