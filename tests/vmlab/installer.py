@@ -397,7 +397,7 @@ def run_guest():
 
     shutil.copy(pathlib.Path(whole.tiny_vm()).with_name("rootfs.tar"), SHARED)
     NODE1.run("gantry -H local guest create ct box --template /run/shared/rootfs.tar --disk 1G --start")
-    lib.holds("a guest runs from the thin pool", "/dev/mapper/gantry-",
+    lib.holds("a guest runs from the thin pool", "/dev/gantry/",
               NODE1.ask("lxc-attach -n box -- /bin/busybox grep ' / ' /proc/mounts"))
 
     with lib.proves("it reaches node2 through the bridge"):
