@@ -16,8 +16,10 @@ static gboolean run_task(PbsClient *client, const char *path, json_t *params, co
     g_autoptr(json_t) id = pbs_client_call(client, "POST", path, params, error);
     if (!id)
         return FALSE;
-    if (!json_is_string(id))
-        return pbs_client_fail_invalid_reply(client, error);
+    if (!json_is_string(id)) {
+        (void)pbs_client_fail_invalid_reply(client, error);
+        return FALSE;
+    }
 
     g_autofree char *escaped = g_uri_escape_string(json_string_value(id), NULL, FALSE);
     g_autofree char *task = g_strconcat("/nodes/localhost/tasks/", escaped, NULL);
