@@ -10,6 +10,23 @@
 
 /* ---- the snapshot record ---- */
 
+/* libvirt takes all elements out of our namespace, but removes only one declaration of it. It
+ * would refuse to store a record that still has another. */
+static void drop_spare_declarations(xmlNode *root)
+{
+    xmlNs **link = &root->nsDef;
+    while (*link) {
+        xmlNs *space = *link;
+        if (space == root->ns || !xmlStrEqual(space->href, BAD_CAST URI)) {
+            link = &space->next;
+            continue;
+        }
+
+        *link = space->next;
+        xmlFreeNs(space);
+    }
+}
+
 KvmXml *kvm_snapshots_load(KvmDomain *domain, GError **error)
 {
     g_autofree char *text = virDomainGetMetadata(domain, VIR_DOMAIN_METADATA_ELEMENT, URI,
@@ -21,9 +38,11 @@ KvmXml *kvm_snapshots_load(KvmDomain *domain, GError **error)
 
     KvmXml *record = kvm_xml_parse_with_any_root(text);
     if (!record)
-        wire_error_set(error, WIRE_ERROR_PARSE,
-                       "cannot parse the snapshot metadata in the definition of vm %s",
-                       virDomainGetName(domain));
+        return wire_fail_null(error, WIRE_ERROR_PARSE,
+                              "cannot parse the snapshot metadata in the definition of vm %s",
+                              virDomainGetName(domain));
+
+    drop_spare_declarations(kvm_xml_root(record));
     return record;
 }
 
@@ -154,9 +173,10 @@ void kvm_definition_keep_protected_xml(KvmXml *xml, const KvmXml *now)
         xmlNode *record = kvm_edit_find_element(kvm_xml_root(now), records[i]);
         if (!record)
             continue;
+
+        /* The copy declares its own namespace: libvirt drops declarations on <domain>. */
         (void)xmlAddChild(kvm_edit_ensure_element(domain, "metadata"),
                           xmlDocCopyNode(record, xml, 1));
-        (void)xmlReconciliateNs(xml, domain);
     }
 }
 
