@@ -142,6 +142,9 @@ static gboolean add_scratch_file_block_node(KvmFleecing *frozen, KvmFleecingDisk
         return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot create a scratch file in %s",
                                frozen->backup->scratch);
 
+    if (frozen->needs_copy && !kvm_scratch_copy_format(frozen, disk, error))
+        return FALSE;
+
     g_autofree char *opaque = g_strdup_printf(KVM_NODE_PREFIX "%s", disk->target);
     g_autoptr(json_t) set = kvm_monitor_call(
         frozen->domain, "add-fd", json_pack("{s:s}", "opaque", opaque), disk->scratch, error);
@@ -450,7 +453,7 @@ gboolean kvm_fleecing_start(KvmFleecing *frozen, GError **error)
     PTR_EACH (KvmFleecingDisk, disk, frozen->disks) {
         if (!add_scratch_file_block_node(frozen, disk, error))
             return FALSE;
-        if (frozen->needs_copy && !kvm_scratch_copy_prepare(frozen, disk, error))
+        if (frozen->needs_copy && !kvm_scratch_copy_open(frozen, disk, error))
             return FALSE;
     }
 

@@ -1,10 +1,15 @@
 #include "backend/guest/kvm/backup/scratch_copy.h"
 
+#include "backend/base/error.h"
+#include "backend/base/program.h"
 #include "backend/base/wait.h"
 #include "backend/guest/kvm/monitor.h"
+#include "backend/storage/image/copy.h"
 #include "backend/wire/message.h"
 
-enum { POLL_US = 100000, CANCEL_SECONDS = 60 };
+#include <unistd.h>
+
+enum { POLL_US = 100000, CANCEL_SECONDS = 60, FORMAT_SECONDS = 300 };
 
 /* An item of query-jobs. */
 #define QEMU_JOB(X) X(TEXT, status) X(STRING, error)
@@ -71,21 +76,24 @@ void kvm_scratch_copy_cancel(KvmDomain *domain, const char *target)
 
 /* ---- the copy ---- */
 
-/* In a raw file the job would allocate the disk's holes. */
-gboolean kvm_scratch_copy_prepare(const KvmFleecing *frozen, const KvmFleecingDisk *disk,
-                                  GError **error)
+/* In a raw file the job would allocate the disk's holes. The VM's own blockdev-create is not
+ * safe: QEMU 7.2 aborts if libvirt asks for the block nodes meanwhile, as for statistics. */
+gboolean kvm_scratch_copy_format(const KvmFleecing *frozen, const KvmFleecingDisk *disk,
+                                 GError **error)
 {
-    g_autofree char *id = kvm_fleecing_format_name("job", disk->target);
+    g_autofree char *path = g_strdup_printf("/proc/%d/fd/%d", (int)getpid(), disk->scratch);
+    g_autofree char *size = g_strdup_printf("%" G_GUINT64_FORMAT, disk->size);
+    if (!QEMU_IMG(FORMAT_SECONDS, NULL, error, "create", "-q", "-f", "qcow2", path, size))
+        return wire_fail_prefix(
+            error, "cannot create a scratch image in %s: ", frozen->backup->scratch);
+    return TRUE;
+}
+
+gboolean kvm_scratch_copy_open(const KvmFleecing *frozen, const KvmFleecingDisk *disk,
+                               GError **error)
+{
     g_autofree char *file = kvm_fleecing_format_name("scratch", disk->target);
     g_autofree char *image = kvm_fleecing_format_name("snap", disk->target);
-
-    json_t *creation = json_pack("{s:s,s:{s:s,s:s,s:I}}", "job-id", id, "options", "driver",
-                                 "qcow2", "file", file, "size", (json_int_t)disk->size);
-    if (!kvm_monitor_run(frozen->domain, "blockdev-create", creation, error))
-        return FALSE;
-    if (!await_job(frozen, disk, error))
-        return FALSE;
-
     json_t *node =
         json_pack("{s:s,s:s,s:s}", "driver", "qcow2", "node-name", image, "file", file);
     return kvm_monitor_run(frozen->domain, "blockdev-add", node, error);

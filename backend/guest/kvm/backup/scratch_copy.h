@@ -8,9 +8,12 @@
 
 #include "backend/guest/kvm/backup/fleecing.h"
 
-/* Turns the disk's "scratch" node into an empty image, its "snap" node. */
-gboolean kvm_scratch_copy_prepare(const KvmFleecing *frozen, const KvmFleecingDisk *disk,
-                                  GError **error);
+/* Writes an empty image into the disk's scratch file, which QEMU must not have yet. */
+gboolean kvm_scratch_copy_format(const KvmFleecing *frozen, const KvmFleecingDisk *disk,
+                                 GError **error);
+/* Opens the image in the disk's "scratch" node as its "snap" node. */
+gboolean kvm_scratch_copy_open(const KvmFleecing *frozen, const KvmFleecingDisk *disk,
+                               GError **error);
 /* Starts the copies and switches the dirty bitmaps of all disks, at one point in time. */
 gboolean kvm_scratch_copy_start(const KvmFleecing *frozen, GError **error);
 /* Waits until the "snap" node can be exported. Fails before the scratch storage is full. */
