@@ -81,8 +81,8 @@ def loss(place):
     """From corosync's knowledge of a loss to the screen"""
     taken = []
     with Cluster(place, 3) as cluster:
-        os.environ['LAB'] = cluster.environment['LAB']
-        with Terminal([LAB, 'ws', place.gantry, 'node1'], rows=60, columns=200) as terminal:
+        with Terminal([LAB, 'ws', place.gantry, 'node1'], rows=60, columns=200,
+                      environment={'LAB': cluster.environment['LAB']}) as terminal:
             terminal.wait_for(rb'quorate 3/3', LOST)
             for _ in range(LOSSES):
                 terminal.drain(2)
