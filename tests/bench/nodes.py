@@ -70,7 +70,7 @@ def wait_for_both(tool, terminal):
             if known is None and re.search(r'Nodes: +2\b', text):
                 known = time.monotonic()
         if terminal.master in ready and terminal.read(0):
-            if shown is None and re.search(rb'not seen|was lost', ESCAPES.sub(b'', terminal.chunks[-1][1])):
+            if shown is None and re.search(rb'quorate 2/3|not seen', ESCAPES.sub(b'', terminal.chunks[-1][1])):
                 shown = terminal.chunks[-1][0]
     if known is None or shown is None:
         raise RuntimeError(f'the loss was {"not shown" if known else "not known to corosync"}')
