@@ -158,6 +158,10 @@ static void on_status_polled(gpointer result, const GError *error, gpointer user
     else
         g_info("cannot read Ceph's status: %s", error->message);
 
+    JSON_EACH (path, json_object_get(status, "removed_directories"))
+        g_message("removed the empty directory %s: Ceph has no such OSD",
+                  json_string_value(path));
+
     /* Ceph's tool is expensive, so poll less often on a node where it is slow. */
     const gint64 took = (g_get_monotonic_time() - watcher->poll_began) / G_USEC_PER_SEC;
     const guint pause = (guint)CLAMP(5 * took, POLL_SECONDS, SLOW_POLL_SECONDS);

@@ -39,7 +39,7 @@ static json_t *read_osds(GError **error)
     return tree ? ceph_status_parse_osds(tree, NULL) : NULL;
 }
 
-static void remove_osd_directory_if_stale(const char *path)
+static void remove_osd_directory_if_stale(const char *path, json_t *removed)
 {
     g_autofree char *keyring = g_build_filename(path, "keyring", NULL);
     if (access(keyring, F_OK) == 0)
@@ -47,20 +47,25 @@ static void remove_osd_directory_if_stale(const char *path)
 
     g_autofree char *name = g_strconcat("osd.", strrchr(path, '-') + 1, NULL);
     g_autoptr(json_t) osds = read_osds(NULL);
-    if (osds && !wire_array_find(osds, "osd", name))
-        (void)rmdir(path); /* spares one that is mounted or has files */
+    if (!osds || wire_array_find(osds, "osd", name))
+        return;
+
+    if (rmdir(path) == 0) /* spares one that is mounted or has files */
+        wire_array_add(removed, path);
 }
 
-void ceph_remove_stale_osd_directories(void)
+json_t *ceph_remove_stale_osd_directories(void)
 {
+    json_t *removed = json_array();
     glob_t found = {0};
     if (!ceph_config_is_managed())
-        return;
+        return removed;
 
     if (glob(OSD_DIRECTORIES, GLOB_NOSORT, NULL, &found) == 0)
         for (size_t i = 0; i < found.gl_pathc; i++)
-            remove_osd_directory_if_stale(found.gl_pathv[i]);
+            remove_osd_directory_if_stale(found.gl_pathv[i], removed);
     globfree(&found);
+    return removed;
 }
 
 static gboolean has_noout_flag(const json_t *map, const char *node)

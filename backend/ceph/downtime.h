@@ -8,12 +8,14 @@
 #pragma once
 
 #include <glib.h>
+#include <jansson.h>
 
 /* Whether this node has a monitor or an OSD, or Gantry set noout on it. Does not ask Ceph. */
 gboolean ceph_has_local_daemons_or_noout(void);
 /* Removes the empty directories of OSDs that Ceph does not have, as a failed creation leaves
- * them: they would count as OSDs. Does nothing if Ceph does not answer. */
-void ceph_remove_stale_osd_directories(void);
+ * them: they would count as OSDs. Does nothing if Ceph does not answer. Returns a new array
+ * of the removed paths. */
+json_t *ceph_remove_stale_osd_directories(void);
 
 /* Asks Ceph whether the monitors' majority and all data stay available without this node and
  * the nodes flagged noout. Fails with WIRE_ERROR_STATE, also if Ceph does not answer. */

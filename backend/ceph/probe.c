@@ -54,7 +54,8 @@ json_t *ceph_probe_read_status(CephProbe probe, GError **error)
 
     json_t *status = ceph_status_read(&access, probe.brief, &failure);
     if (status && is_own && probe.brief) {
-        ceph_remove_stale_osd_directories();
+        /* The agent logs these: this process's stderr is discarded. */
+        json_object_set_new(status, "removed_directories", ceph_remove_stale_osd_directories());
 
         /* Only the quorum's first node raises alarms. */
         if (g_strcmp0(wire_strings_get_nth(ceph_status_result(status).quorum, 0), probe.node) ==
