@@ -8,10 +8,13 @@
 #include "backend/ceph/config.h"
 #include "backend/ceph/downtime.h"
 #include "backend/ceph/probe.h"
+#include "backend/ceph/status.h"
 #include "backend/corosync/membership.h"
 #include "backend/storage/document.h"
 #include "backend/wire/params/ceph.h"
 #include "backend/wire/params/results.h"
+
+#define POOL_ALARM "ceph/pool/"
 
 enum {
     POLL_SECONDS = 60,
@@ -97,10 +100,23 @@ static void raise_unsafe_pool_alarms(const Agent *agent, const json_t *pools, js
         if (!pool.risk || !*pool.risk)
             continue;
 
-        g_autofree char *key = g_strconcat("ceph/pool/", pool.pool, NULL);
+        g_autofree char *key = g_strconcat(POOL_ALARM, pool.pool, NULL);
         alarms_raise(agent->alarms, EVENT_WARNING, key, agent->node, "Ceph: %s", pool.risk);
         json_object_set_new(raised, key, json_true());
     }
+}
+
+/* A query that failed does not show that a pool has become safe. */
+static void keep_pool_alarms_if_unknown(const CephWatcher *watcher, CephStatusResult status,
+                                        json_t *raised)
+{
+    const gboolean answered = !g_str_equal(status.state, "unreachable");
+    if (answered && !json_object_get(status.json, CEPH_RISKS_UNKNOWN))
+        return;
+
+    JSON_MEMBERS (key, value, watcher->alarms)
+        if (g_str_has_prefix(key, POOL_ALARM))
+            json_object_set_new(raised, key, json_true());
 }
 
 static void update_alarms(CephWatcher *watcher, CephStatusResult status)
@@ -118,8 +134,10 @@ static void update_alarms(CephWatcher *watcher, CephStatusResult status)
         json_object_set_new(raised, key, json_true());
     }
 
-    if (status.managed && is_ceph_alarm_reporting_node(agent, status))
+    if (status.managed && is_ceph_alarm_reporting_node(agent, status)) {
         raise_unsafe_pool_alarms(agent, status.pools, raised);
+        keep_pool_alarms_if_unknown(watcher, status, raised);
+    }
 
     JSON_MEMBERS (key, value, watcher->alarms)
         if (!json_object_get(raised, key))
@@ -190,6 +208,8 @@ static void on_ceph_status(gpointer result, const GError *error, gpointer user)
 
     if (status)
         update_alarms(watcher, ceph_status_result(status));
+
+    (void)json_object_del(status, CEPH_RISKS_UNKNOWN);
     PTR_EACH (Request, request, requests)
         request_finish_with_worker_result(json_deep_copy(status), error, request);
 }

@@ -65,6 +65,8 @@ json_t *ceph_probe_read_status(CephProbe probe, GError **error)
 
     if (!status)
         status = make_unreachable_status(failure, is_own);
+    if (!is_own) /* its pools raise no alarms */
+        (void)json_object_del(status, CEPH_RISKS_UNKNOWN);
     json_object_set_new(status, "managed", json_boolean(is_own));
     return status;
 }

@@ -370,6 +370,8 @@ void ceph_status_add_pool_risks(json_t *status, const CephAccess *access)
 {
     g_autoptr(json_t) pools =
         ceph_query(access, CEPH_ARGUMENTS("osd", "pool", "ls", "detail"), NULL);
+    if (!pools)
+        wire_set_boolean(status, CEPH_RISKS_UNKNOWN, TRUE);
 
     json_t *rows = json_array();
     JSON_EACH (pool, pools) {
@@ -415,5 +417,10 @@ json_t *ceph_status_read(const CephAccess *access, gboolean brief, GError **erro
     g_autoptr(json_t) usage = ceph_query(access, CEPH_ARGUMENTS("df"), NULL);
     g_autoptr(json_t) pools =
         ceph_query(access, CEPH_ARGUMENTS("osd", "pool", "ls", "detail"), NULL);
-    return ceph_status_parse(&(CephReports){status, monitors, tree, metadata, usage, pools});
+
+    json_t *result =
+        ceph_status_parse(&(CephReports){status, monitors, tree, metadata, usage, pools});
+    if (!usage || !pools)
+        wire_set_boolean(result, CEPH_RISKS_UNKNOWN, TRUE);
+    return result;
 }

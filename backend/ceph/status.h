@@ -25,6 +25,9 @@ json_t *ceph_status_parse_osds(const json_t *tree, const json_t *metadata);
  * g_free(). */
 char *ceph_filter_nodes_with_monitor(const json_t *dump, const char *names);
 
+/* A member of a status whose pools may have risks that could not be read. */
+#define CEPH_RISKS_UNKNOWN "risks_unknown"
+
 /* Returns a new CephStatusResult, or NULL if Ceph does not answer. A brief one has no
  * monitors and pools, and OSDs only while one is down. Blocks. */
 json_t *ceph_status_read(const CephAccess *access, gboolean brief, GError **error);
