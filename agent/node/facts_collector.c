@@ -80,7 +80,10 @@ static gpointer probe_updates(gpointer data, GError **error)
 
 static gpointer probe_disks(gpointer data, GError **error)
 {
-    g_autoptr(GPtrArray) disks = node_disks_read();
+    g_autoptr(GPtrArray) disks = node_disks_read(error);
+    if (!disks)
+        return NULL;
+
     json_t *list = json_array();
     PTR_EACH (const NodeDisk, disk, disks)
         json_array_append_new(list, json_pack("{s:o,s:o,s:o,s:I,s:b,s:b,s:b}", "name",

@@ -21,11 +21,24 @@ static guint count_matching_names(GStrv names, const char *stem, const char *pat
     return count;
 }
 
-static gboolean has_virtualbox_snapshots(const ImportFile *file)
+/* Warns if the folder is among the siblings of the file, but cannot be listed. */
+static gboolean has_virtualbox_snapshots(RestoreSource *source, const ImportFile *file,
+                                         GStrv siblings)
 {
     ImportOrigin *origin = file->origin;
-    g_auto(GStrv) names =
-        origin && origin->ops->list ? origin->ops->list(origin, "Snapshots", NULL) : NULL;
+    if (!origin || !origin->ops->list)
+        return FALSE;
+
+    g_autoptr(GError) failure = NULL;
+    g_auto(GStrv) names = origin->ops->list(origin, "Snapshots", &failure);
+    if (failure && siblings && g_strv_contains((const char *const *)siblings, "Snapshots")) {
+        g_autofree char *reason = wire_text_sanitize(failure->message, -1, FALSE);
+        restore_source_add_warning(source,
+                                   "the folder Snapshots cannot be listed (%s): check in "
+                                   "VirtualBox that the VM has no snapshots",
+                                   reason);
+    }
+
     return count_matching_names(names, "", "\\{[-0-9a-f]{36}\\}\\.(vdi|vmdk|vhd)") > 0;
 }
 
@@ -53,7 +66,7 @@ static void refuse_image_with_newer_snapshots(RestoreSource *source, const Impor
         remedy = "delete the VM's checkpoints in Hyper-V, which merges them";
     else if (count_matching_names(names, stem, "\\.\\d{10}"))
         remedy = "merge them with 'qemu-img convert'";
-    else if (!g_str_equal(disk->format, "raw") && has_virtualbox_snapshots(file))
+    else if (!g_str_equal(disk->format, "raw") && has_virtualbox_snapshots(source, file, names))
         remedy = "export the VM as an OVA in VirtualBox";
 
     if (remedy)

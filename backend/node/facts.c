@@ -118,10 +118,13 @@ static gint compare_disks(gconstpointer a, gconstpointer b)
     return strcmp((*(NodeDisk *const *)a)->name, (*(NodeDisk *const *)b)->name);
 }
 
-GPtrArray *node_disks_read(void)
+GPtrArray *node_disks_read(GError **error)
 {
+    g_autoptr(GPtrArray) names = directory_list("/sys/block", error);
+    if (!names)
+        return NULL;
+
     GPtrArray *disks = g_ptr_array_new_with_free_func((GDestroyNotify)free_node_disk_info);
-    g_autoptr(GPtrArray) names = directory_list("/sys/block", NULL);
     PTR_EACH (const char, name, names) {
         NodeDisk *disk = disks->len < DISKS_MAX ? read_disk_from_sysfs(name) : NULL;
         if (disk)

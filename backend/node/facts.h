@@ -33,8 +33,8 @@ typedef struct {
     gboolean rotational, removable, read_only;
 } NodeDisk;
 
-/* Returns the disks sorted by name; never NULL. */
-GPtrArray *node_disks_read(void);
+/* Returns the disks sorted by name, or NULL if they cannot be listed. */
+GPtrArray *node_disks_read(GError **error);
 
 /* A mounted file system that holds data. Omits kernel interfaces and containers' tmpfs and
  * overlay mounts. If a file system has several mounts, the one closest to its root is

@@ -481,6 +481,8 @@ static void test_old_disks(void)
         {"mkdir -p box/Snapshots; to vdi static=off box/d.vdi; touch 'box/Snapshots/{" GUID
          "}.vdi'",
          "box/d.vdi", "an OVA in VirtualBox"},
+        {"mkdir loop; to vdi static=off loop/e.vdi; ln -s Snapshots loop/Snapshots",
+         "loop/e.vdi", "Snapshots cannot be listed"},
     };
 
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {

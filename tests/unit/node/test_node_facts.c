@@ -96,7 +96,8 @@ static void test_facts_here(void)
     g_assert_cmpint(facts.threads, >, 0);
     node_facts_clear(&facts);
 
-    g_autoptr(GPtrArray) disks = node_disks_read();
+    g_autoptr(GPtrArray) disks = node_disks_read(NULL);
+    g_assert_nonnull(disks);
     for (guint i = 0; i < disks->len; i++)
         g_assert_cmpstr(((NodeDisk *)disks->pdata[i])->name, !=, "");
 
