@@ -11,6 +11,7 @@
 #include "agent/guest/steps/creation.h"
 #include "backend/base/error.h"
 #include "backend/guest/disks.h"
+#include "backend/guest/migration/replicator.h"
 #include "backend/storage/drivers/files.h"
 #include "backend/storage/handle.h"
 #include "backend/storage/transfer.h"
@@ -194,17 +195,21 @@ static gboolean decide_if_snapshots_move_with_disk(const GuestCreation *work,
 }
 
 /* Deleting the old volume would also delete snapshots that other programs took in it. */
-static gboolean check_no_other_snapshots(const GuestDisk *disk, const VolumeHandle *volume,
-                                         const json_t *automatic, GError **error)
+static gboolean check_no_other_snapshots(GuestKind kind, const GuestDisk *disk,
+                                         const VolumeHandle *volume, const json_t *automatic,
+                                         GError **error)
 {
     g_autoptr(GPtrArray) names = storage_list_user_snapshots(volume, error);
     if (!names)
         return FALSE;
 
+    const char *prefix = guest_replicator_for_kind(kind)->snapshot_prefix;
     PTR_EACH (const char, name, names) {
         gboolean is_automatic = FALSE;
-        WIRE_EACH (snapshot_item, item, automatic)
-            is_automatic |= g_str_has_suffix(name, item.name); /* drivers add a prefix */
+        WIRE_EACH (snapshot_item, item, automatic) {
+            g_autofree char *on_volume = g_strconcat(prefix, item.name, NULL);
+            is_automatic |= g_str_equal(name, on_volume);
+        }
 
         if (!is_automatic)
             return wire_fail(
@@ -241,7 +246,8 @@ static gboolean plan_snapshots(const GuestCreation *work, const GuestDiskMovePar
     }
 
     const gboolean may_lose_others = disk->address.format != STORAGE_TREE && !params->keep;
-    if (may_lose_others && !check_no_other_snapshots(disk, origin->volume, automatic, error))
+    if (may_lose_others &&
+        !check_no_other_snapshots(work->driver->kind, disk, origin->volume, automatic, error))
         return FALSE;
 
     origin->history = FALSE;
