@@ -6,6 +6,7 @@
 #include "backend/guest/kvm/keys.h"
 #include "backend/guest/kvm/kvm.h"
 #include "backend/guest/kvm/observe/metrics.h"
+#include "backend/guest/kvm/snapshot/snapshots.h"
 #include "backend/guest/kvm/spec/spec.h"
 
 #include "backend/wire/message.h"
@@ -517,6 +518,25 @@ static void test_pending_rollback(void)
     g_assert_error(backup, WIRE_ERROR, WIRE_ERROR_STATE);
 }
 
+static void test_spare_declaration(void)
+{
+    g_autoptr(KvmDomain) domain =
+        define_test_domain("<g:snapshots xmlns:g='urn:gantry:snapshots:1' "
+                           "xmlns:gantry='urn:gantry:snapshots:1'>"
+                           "<snapshot name='one' state='made'/></g:snapshots>");
+    g_autoptr(GError) error = NULL;
+
+    g_autoptr(KvmXml) record = kvm_snapshots_load(domain, &error);
+    g_assert_no_error(error);
+    g_assert_null(kvm_xml_root(record)->nsDef);
+
+    g_assert_true(kvm_snapshots_write_metadata(domain, record, &error));
+
+    g_autoptr(KvmXml) stored = kvm_snapshots_load(domain, &error);
+    g_assert_no_error(error);
+    g_assert_nonnull(kvm_snapshot_find(stored, "one"));
+}
+
 static void test_destroy_timeout(void)
 {
     g_autoptr(KvmDomain) domain = define_test_domain("");
@@ -551,6 +571,7 @@ int main(int argc, char **argv)
     g_test_add_func("/kvm/image/remove", test_file_remove);
     g_test_add_func("/kvm/restore/firmware", test_restore_firmware);
     g_test_add_func("/kvm/pending-rollback", test_pending_rollback);
+    g_test_add_func("/kvm/spare-declaration", test_spare_declaration);
     g_test_add_func("/kvm/destroy-timeout", test_destroy_timeout);
     return g_test_run();
 }
