@@ -424,9 +424,15 @@ static gboolean stop_old_application(Update *update, GError **error)
     if (!update->runs)
         return TRUE;
 
-    if (!shut_down(task, "fail", error)) {
+    g_autoptr(GError) failure = NULL;
+    if (!shut_down(task, "fail", &failure)) {
         wire_set_boolean(note, "ran", FALSE); /* it still runs, and needs no start */
-        return FALSE;
+        if (wire_error_code(failure) == WIRE_ERROR_TIMEOUT)
+            text_set_printf(&failure->message,
+                            "%s. It may yet shut down, and then needs 'gantry guest start %s'. "
+                            "Update it with a longer --timeout",
+                            failure->message, task->request->name);
+        return wire_pass(error, &failure);
     }
 
     /* Some applications, such as redis, write their data only as they end. */
