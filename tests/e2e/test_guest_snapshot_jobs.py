@@ -350,6 +350,7 @@ def in_console(lab):
         console.go("v", "▌ *a-shown +auto-a-job")
         console.resize(160, 45)
         console.go("X", "a-shown +auto-a-job.* yes")
+        rpc.await_tasks()
         check("X protects a snapshot", is_protected())
         console.go([":", "snapshots a-shown", "Enter"], r"disks \(protected\)")
         console.type("X")
