@@ -31,7 +31,7 @@ def booted_guest(lab):
 
     lab.gantry("backup", "restore", backup, "--live", "--name", "back", "--bandwidth", 1)
     same("its copy runs when the command ends", "running", lab.domstate("back"))
-    becomes("boots and writes", "", lambda: inside(lab, "back", "echo early >/data/note && sync"))
+    becomes("boots and writes", "", lambda: inside(lab, "back", "echo early >/data/early && sync"))
     same("reads what has not been copied", wanted, inside(lab, "back", READ, 390))
     becomes("and has a warning", "warning", lambda: alarm(rpc, "back").get("severity"))
 
@@ -42,11 +42,12 @@ def booted_guest(lab):
     same("with a remedy", RESUME, alarm(rpc, "back")["remedy_call"]["method"])
 
     rpc = lab.agent_restart()
-    becomes("a new agent lets it go on", "", lambda: inside(lab, "back", "echo late >>/data/note && sync"))
+    becomes("a new agent lets it go on", "", lambda: inside(lab, "back", "echo late >/data/late && sync"))
     refuse_lesser(lab, RESUME, {"guest": "back"})
     done("without the limit the restore ends", rpc, RESUME, guest="back", bandwidth=0)
     same("the guest saw no error and no wrong data", wanted, inside(lab, "back", "sort -u /run/sums"))
-    same("and has its writes", "early\nlate", inside(lab, "back", "echo 3 >/proc/sys/vm/drop_caches; cat /data/note"))
+    same("and has its writes", "early\nlate",
+         inside(lab, "back", "echo 3 >/proc/sys/vm/drop_caches; cat /data/early /data/late"))
 
     same("its definition has no trace of the restore", [],
          re.findall("overlay|error_policy|live-restore|nbd", lab.virsh("dumpxml", "--inactive", "back")))
