@@ -39,8 +39,9 @@ NOT_RUN = {
     r"gantry import root@pve1": "needs a Proxmox VE host",
 }
 CALL = re.compile(r"(^|\| |\$\()(gantry|qm|pct|pvesh) ")
-# How a command ends without an agent and a terminal, once the parser has accepted it.
-PARSED = re.compile(r"no socket /nowhere|needs? a terminal|: --confirm NAME|arguments, not with -H")
+# How a command ends without an agent, a terminal and its input files, once the parser has accepted it.
+PARSED = re.compile(r"no socket /nowhere|needs? a terminal|: --confirm NAME|arguments, not with -H|"
+                    r"has a gantry-agent_VERSION|cannot read node2\.yaml")
 NO_COMMANDS = ("gantry [-H NODE] NOUN VERB [ARGUMENTS]", "gantry root@node1", "gantry clone")  # two are nodes
 
 # What the reader has or answers in the place of the example's words: page, pattern, replacement.
