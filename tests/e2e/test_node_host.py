@@ -45,7 +45,9 @@ def interrupted_fsck(lab):
         return "e24d4d50" in lab.run("debugfs", "-c", "-R", "dump_mmp", image)
 
     def cut_power():
-        lab.sh("check=$(pgrep -x e2fsck) && kill -9 $(ps -o ppid= -p $check) $check")
+        # The parent must neither unlock the volume, nor end the terminal's session before e2fsck is killed.
+        lab.sh("set -e; check=$(pgrep -x e2fsck); parent=$(ps -o ppid= -p $check); "
+               "kill -STOP $parent; kill -9 $check $parent")
 
     lab.sh("mkdir -p /srv/shared/volumes")
     lab.gantry("storage", "add", "shared", "dir", "--path", "/srv/shared/volumes", "--shared")
