@@ -133,6 +133,10 @@ static void read_running_container_settings(LxcHandle *handle, GuestSpec *spec)
     if (spec->given.nesting && nesting && *nesting)
         spec->nesting = *nesting == '1';
 
+    g_autofree char *hostname = get_running_config_value("lxc.uts.name", handle);
+    if (spec->hostname && hostname && *hostname)
+        spec->hostname = guest_spec_strdup(spec, hostname);
+
     for (GuestNicSpec *nic = spec->nics; nic; nic = nic->next) {
         g_autofree char *key = g_strdup_printf("lxc.net.%d.veth.pair", (int)nic->index);
         if (g_strcmp0(nic->connection, "veth") == 0)
