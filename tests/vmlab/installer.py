@@ -4,7 +4,7 @@
     image      builds this tree's packages, unless VMLAB_BUILT=yes, and the image
     answers    installs node2 unattended, from a CD by BIOS
     keyboard   installs node1 by hand onto a mirror, from a stick under Secure Boot
-    cluster    boots both with their media left in; node1 joins by a code, and runs a guest
+    cluster    boots both with their media left in; node1 joins by a code, and runs a container and a VM
     degraded   boots node1 from each half of its mirror
 
 Each stage can run alone, from the image and disks that earlier ones have saved in $VMLAB/installer. Pictures of the
@@ -390,24 +390,40 @@ def join_by_code():
     lib.becomes("the nodes form a cluster", ["node1", "node2"], members)
 
 
-def run_guest():
+def run_container():
     NODE1.press("2")  # Set up's queries take most of the processor
     NODE1.await_screen("─ Guests")
     lib.until(lambda: NODE1.gantry("whoami"), "the agent answers", PATIENCE)
 
     shutil.copy(pathlib.Path(whole.tiny_vm()).with_name("rootfs.tar"), SHARED)
     NODE1.run("gantry -H local guest create ct box --template /run/shared/rootfs.tar --disk 1G --start")
-    lib.holds("a guest runs from the thin pool", "/dev/gantry/",
+    lib.holds("a container runs from the thin pool", "/dev/gantry/",
               NODE1.ask("lxc-attach -n box -- /bin/busybox grep ' / ' /proc/mounts"))
 
     with lib.proves("it reaches node2 through the bridge"):
         NODE1.run("lxc-attach -n box -- /bin/sh -ec 'PATH=/bin:/sbin; ip link set eth0 up; "
                   f"ip address add 192.0.2.50/24 dev eth0; ping -c 1 -W 60 {NODE2.address}'")
-    see("box", "guests")
+
+
+def has_libvirt():
+    drivers = (NODE1.gantry("api node.show") or {}).get("drivers", [])
+    return any(driver["name"] == "kvm" and driver["state"] == "ok" for driver in drivers)
+
+
+def run_vm():
+    NODE1.run("systemctl start libvirtd")
+    lib.until(has_libvirt, "the agent has libvirt", PATIENCE)
+
+    shutil.copy(whole.tiny_vm(), SHARED)
+    NODE1.run("gantry -H local guest create vm web --image /run/shared/cloud.qcow2 --memory 200M --start")
+    lib.holds("a VM has its disk in the thin pool", "/dev/gantry/", NODE1.run("virsh domblklist web"))
+    lib.becomes("which boots", "Linux", lambda: NODE1.ask("gantry -H local guest exec web -- uname"), PATIENCE)
+    see("(?s)(?=.*box).*web", "guests")
 
 
 def stage_cluster():
-    whole.steps(boot_installed, check_installed, check_answers, hasten_corosync, log_in, join_by_code, run_guest)
+    whole.steps(boot_installed, check_installed, check_answers, hasten_corosync, log_in, join_by_code, run_container,
+                run_vm)
     lib.check("the third disk is still untouched", is_unwritten("DATA"))
 
 
