@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# long: it needs Ansible 12 or later with proxmoxer 2, as Debian 13 has them
+# long: it needs proxmoxer 2 and community.proxmox 2.1, as in Ansible 15
 """test_proxmox_ansible.py - the collection community.proxmox, unchanged, against Proxmox's API. ANSIBLE_BIN names the
 directory of Ansible's programs, where that is not /usr/bin. test_proxmox_https.py has the older modules."""
 import json
@@ -25,7 +25,7 @@ BUILD = [
     ("changes the clone", "proxmox_kvm", {"node": "node1", "name": "web", "update": True, "memory": 192, "tags": ["a"]}),
     ("gives it a card", "proxmox_nic", {"vmid": 201, "interface": "net1", "bridge": "vmbr0"}),
     ("grows its disk", "proxmox_disk", {"vmid": 201, "disk": "scsi0", "size": "+16M", "state": "resized"}),
-    ("puts it into the pool", "proxmox_pool_member", {"poolid": "shop", "member": "web"}),
+    ("puts it into the pool", "proxmox_pool_member", {"poolid": "shop", "members": [{"vm": "web"}]}),
     ("takes a snapshot", "proxmox_snap", {"vmid": 201, "snapname": "one", **WAIT}),
     ("lists it", "proxmox_snap_info", {"vmid": 201}),
     ("removes it", "proxmox_snap", {"vmid": 201, "snapname": "one", "state": "absent", **WAIT}),
