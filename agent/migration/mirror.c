@@ -145,6 +145,14 @@ static gboolean filter_and_forward_nbd_request(Connection *connection, guint8 *h
     return forward_request(connection, head, size);
 }
 
+/* A full socket does not become writable by a shutdown, so QEMU would wait to send forever. */
+static void discard_requests(const Connection *connection)
+{
+    guint8 piece[1 << 14];
+    while (io_read_all(connection->client, piece, sizeof piece))
+        continue;
+}
+
 static gpointer forward_nbd_requests_thread(gpointer data)
 {
     Connection *connection = data;
@@ -163,6 +171,7 @@ static gpointer forward_nbd_requests_thread(gpointer data)
     }
 
     (void)shutdown(connection->server, SHUT_WR);
+    discard_requests(connection);
     return NULL;
 }
 

@@ -2,9 +2,11 @@
 #include "agent/migration/directory.h"
 #include "agent/migration/file.h"
 #include "agent/migration/libvirt_calls.h"
+#include "agent/migration/mirror.h"
 #include "agent/migration/rsync.h"
 #include "agent/migration/switchover.h"
 #include "agent/peer/purpose.h"
+#include "backend/base/bytes.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/guest/kvm/migration/migration.h"
@@ -13,8 +15,10 @@
 #include "backend/peer/relay.h"
 #include "backend/wire/message.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <glib/gstdio.h>
+#include <poll.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -509,12 +513,50 @@ static void test_switchover(void)
     g_assert_false(finish_through(0, &steps));
 }
 
+static void test_mirror_loses_target(void)
+{
+    g_autofree char *directory = g_dir_make_tmp("gantry-mirror-XXXXXX", NULL);
+    g_autofree char *near = g_build_filename(directory, "near", NULL);
+    g_autofree char *far = g_build_filename(directory, "far", NULL);
+    g_auto(Descriptor) listening = peer_socket_listen(far, getuid(), getgid(), NULL);
+    g_autoptr(MirrorNbdProxy) proxy =
+        mirror_nbd_proxy_new(near, getuid(), getgid(), far, (MirrorOptions){0}, NULL);
+    g_auto(Descriptor) qemu = peer_socket_connect(near, NULL);
+    g_auto(Descriptor) target = accept4(listening, NULL, NULL, SOCK_CLOEXEC);
+
+    /* The client's flags, and a write that is too large for the target's socket. */
+    enum { HEAD = 32, LENGTH = 16 << 20 };
+    g_autofree guint8 *request = g_malloc0(HEAD + LENGTH);
+    bytes_put_be(request + 4, 4, 0x25609513);
+    bytes_put_be(request + 10, 2, 1);
+    bytes_put_be(request + 28, 4, LENGTH);
+    g_assert_true(io_send_all(qemu, request, HEAD + LENGTH));
+    g_assert_true(io_read_all(target, request, HEAD));
+
+    while (send(qemu, request, LENGTH, MSG_DONTWAIT) > 0)
+        continue;
+    g_assert_cmpint(errno, ==, EAGAIN);
+
+    /* Like QEMU, ignore POLLHUP. */
+    io_close(&target);
+    const gint64 deadline = g_get_monotonic_time() + G_TIME_SPAN_MINUTE;
+    struct pollfd writer = {qemu, POLLOUT, 0};
+    while (!(writer.revents & POLLOUT) && g_get_monotonic_time() < deadline)
+        (void)poll(&writer, 1, 1000);
+    g_assert_true(writer.revents & POLLOUT);
+
+    (void)g_unlink(near);
+    (void)g_unlink(far);
+    (void)g_rmdir(directory);
+}
+
 int main(int argc, char **argv)
 {
     g_test_init(&argc, &argv, NULL);
     g_test_add_func("/move/offer", test_offer);
     g_test_add_func("/move/calls", test_calls);
     g_test_add_func("/move/switchover", test_switchover);
+    g_test_add_func("/move/mirror-loses-target", test_mirror_loses_target);
     g_test_add_func("/move/verdict", test_verdict);
     g_test_add_func("/move/xml", test_xml);
     g_test_add_func("/move/versions", test_versions);
