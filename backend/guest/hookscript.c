@@ -7,6 +7,7 @@
 #include "backend/base/program.h"
 #include "backend/base/subprocess.h"
 #include "backend/base/wait.h"
+#include "backend/guest/lxc/container.h"
 #include "backend/guest/migration/ops.h"
 #include "backend/guest/spec/spec.h"
 #include "backend/ha/keeper_client.h"
@@ -294,9 +295,9 @@ static void log_to_syslog(const char *line, gpointer native)
            (const char *)native, line);
 }
 
-/* Runs post-stop in a background process. The marker file is opened before forking, so that it
- * cannot be the marker of a later start. */
-void guest_hookscript_spawn_post_stop(const char *native)
+/* The marker file is opened before forking, so that it cannot be that of a VM's next start.
+ * LXC calls its hook only after a container counts as stopped, and may be too late for that. */
+void guest_hookscript_spawn_post_stop(GuestKind kind, const char *native)
 {
     static const JobEvents events = {.log = log_to_syslog};
     g_auto(HookscriptMarker) mark = hookscript_marker_open(native);
@@ -304,7 +305,11 @@ void guest_hookscript_spawn_post_stop(const char *native)
         return;
 
     openlog("gantry-hookscript", 0, LOG_DAEMON);
-    if (lock_marker_file(&mark, 2 * GUEST_HOOKSCRIPT_SECONDS))
+    if (!lock_marker_file(&mark, 2 * GUEST_HOOKSCRIPT_SECONDS))
+        _exit(0);
+
+    const gboolean runs_again = kind == GUEST_KIND_CT && lxc_monitor_is_listening(native);
+    if (!runs_again)
         run_post_stop(&mark, &(const Job){&events, (gpointer)(gintptr)native});
     _exit(0);
 }

@@ -57,4 +57,4 @@ gboolean guest_hookscript_run(const char *path, int number, const char *phase, g
 gboolean guest_hookscript_needs_post_stop(const char *native);
 /* For the hook that runs when a guest stops: returns at once and runs post-stop in a detached
  * process, which logs to syslog. The caller must be single-threaded. */
-void guest_hookscript_spawn_post_stop(const char *native);
+void guest_hookscript_spawn_post_stop(GuestKind kind, const char *native);

@@ -229,6 +229,9 @@ def high_availability(lab):
             lambda: [one["state"] for one in rpc.call("ha.list")["guests"]])
     lab.sh("lxc-stop -k -n kept")
     ran(lab, "and runs the script when it restarts it", 340, node1=["post-stop", *START])
+    lab.sh("LXC_CONFIG_FILE=$(lxc-config lxc.lxcpath)/kept/config gantryd guest-hook ended ct")
+    lib.until(lambda: lab.try_run("pgrep", "-f", "^gantryd guest-hook").returncode, "the hook has ended")
+    ran(lab, "but not again for a hook of LXC that comes late", 340)
 
 
 def hardware(lab):

@@ -82,7 +82,7 @@ static gboolean run_hook(const char *what, const GuestSpec *spec, const char *na
 
     if (!g_str_equal(what, "ended"))
         return wire_fail(error, WIRE_ERROR_PARAMS, "there is no hook '%s'", what);
-    guest_hookscript_spawn_post_stop(native);
+    guest_hookscript_spawn_post_stop(spec->kind, native);
     return TRUE;
 }
 
