@@ -5,6 +5,7 @@
 #include "backend/backup/name.h"
 #include "backend/backup/pbs/server.h"
 #include "backend/backup/s3/bucket.h"
+#include "backend/base/directory.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/formats/backup.h"
@@ -78,13 +79,19 @@ static gboolean backup_store_never_existed(const ActiveStorage *active, const ch
     if (lstat(path, &status) != 0)
         return errno == ENOENT;
 
-    g_autoptr(GDir) directory = g_dir_open(path, 0, NULL);
-    for (const char *name; directory && (name = g_dir_read_name(directory));) {
+    if (!g_file_test(path, G_FILE_TEST_IS_DIR))
+        return FALSE;
+
+    g_autoptr(GPtrArray) names = directory_list(path, NULL);
+    if (!names)
+        return FALSE;
+
+    PTR_EACH (const char, name, names) {
         g_autofree char *entry = g_build_filename(folder, name, NULL);
         if (storage_is_backup_path(entry))
             return FALSE;
     }
-    return directory != NULL;
+    return TRUE;
 }
 
 /* A backup folder may be a separate mount, which the check of the storage's own mount misses.

@@ -409,8 +409,8 @@ static gboolean check_zpool_name_and_raid_level(const DiskLayout *layout, size_t
 static gboolean zfs_check_can_create_pool(const DiskLayout *layout, GError **error)
 {
     g_autofree char *mount_point = g_strconcat("/", layout->name, NULL);
-    g_autoptr(GDir) listing = g_dir_open(mount_point, 0, NULL);
-    if (listing ? g_dir_read_name(listing) != NULL : access(mount_point, F_OK) == 0)
+    g_autoptr(GPtrArray) names = directory_list(mount_point, NULL);
+    if (!names || names->len > 0 || g_file_test(mount_point, G_FILE_TEST_IS_REGULAR))
         return wire_fail_field(error, WIRE_ERROR_STATE, "storage",
                                "the pool would be mounted over %s: choose another name",
                                mount_point);

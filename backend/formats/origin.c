@@ -1,5 +1,6 @@
 #include "backend/formats/origin.h"
 
+#include "backend/base/directory.h"
 #include "backend/base/each.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
@@ -401,7 +402,7 @@ static char *directory_get_change_stamp(ImportOrigin *origin, const char *name, 
     return file ? vm_files_get_size_and_mtime(((LocalFile *)file)->descriptor) : NULL;
 }
 
-static GStrv directory_list(ImportOrigin *origin, const char *folder, GError **error)
+static GStrv import_directory_list(ImportOrigin *origin, const char *folder, GError **error)
 {
     g_auto(Descriptor) descriptor =
         open_beneath(origin, *folder ? folder : ".", O_DIRECTORY, error);
@@ -409,12 +410,12 @@ static GStrv directory_list(ImportOrigin *origin, const char *folder, GError **e
         return NULL;
 
     g_autofree char *path = g_strdup_printf("/proc/self/fd/%d", descriptor);
-    g_autoptr(GDir) directory = g_dir_open(path, 0, error);
-    if (!directory)
+    g_autoptr(GPtrArray) entries = directory_list(path, error);
+    if (!entries)
         return NULL;
 
     g_autoptr(GStrvBuilder) names = g_strv_builder_new();
-    for (const char *name; (name = g_dir_read_name(directory));)
+    PTR_EACH (const char, name, entries)
         g_strv_builder_add(names, name);
     return g_strv_builder_end(names);
 }
@@ -428,7 +429,7 @@ static void import_directory_close(ImportOrigin *origin)
 /* Resolves symlinks first: referenced files are next to the real file, not to a link to it. */
 ImportFile *import_file_new_for_path(const char *path, GError **error)
 {
-    static const ImportOriginOps ops = {open_file_in_import_dir, directory_list,
+    static const ImportOriginOps ops = {open_file_in_import_dir, import_directory_list,
                                         import_directory_close,
                                         .stamp = directory_get_change_stamp};
     char real[PATH_MAX];

@@ -1,5 +1,6 @@
 #include "backend/guest/backup/restore.h"
 
+#include "backend/base/directory.h"
 #include "backend/base/error.h"
 #include "backend/base/size.h"
 #include "backend/guest/backup/backup.h"
@@ -386,13 +387,16 @@ static void restore_volume_close(gpointer data)
 
 static gboolean remove_directory_contents(const char *path, GError **error)
 {
-    g_autoptr(GDir) listing = g_dir_open(path, 0, NULL);
-    for (const char *name; listing && (name = g_dir_read_name(listing));) {
+    g_autoptr(GPtrArray) names = directory_list(path, error);
+    if (!names)
+        return FALSE;
+
+    PTR_EACH (const char, name, names) {
         g_autofree char *entry = g_build_filename(path, name, NULL);
         if (!dir_tree_remove(entry, error))
             return FALSE;
     }
-    return listing || wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot read %s", path);
+    return TRUE;
 }
 
 static gboolean double_volume_size(const GuestRestore *restore, const Volume *volume,

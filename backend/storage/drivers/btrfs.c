@@ -7,6 +7,7 @@
  *
  * All other content is laid out as in a dir storage and handled by that driver. The names are
  * Proxmox VE's, except for the per-guest directory. */
+#include "backend/base/directory.h"
 #include "backend/base/each.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
@@ -358,8 +359,8 @@ static char *find_nonempty_nested_subvolume(const char *path)
                 continue;
 
             g_autofree char *inner = g_build_filename(path, lookup.path, lookup.name, NULL);
-            g_autoptr(GDir) listing = g_dir_open(inner, 0, NULL);
-            if (listing ? g_dir_read_name(listing) != NULL : access(inner, F_OK) == 0)
+            g_autoptr(GPtrArray) names = directory_list(inner, NULL);
+            if (!names || names->len > 0)
                 return g_steal_pointer(&inner);
         }
     }
