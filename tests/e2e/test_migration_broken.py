@@ -98,7 +98,7 @@ def prepared_late(site, lab):
         becomes("the target notices that the task is gone", [], receiving)
         lib.time.sleep(35)  # the fault itself: libvirt takes longer than it bears a silent client
         lab.run("touch", "/tmp/go", node=target)
-    broken(site, "killed while libvirt prepares", "local", kill, with_disks=True)
+    broken(site, "killed while libvirt prepares", "local", kill, words=["memory"], with_disks=True)
     becomes("libvirt was at work", "", lambda: lab.try_run("ls", "/tmp/prepared", node=target).stderr)
     clean(site, "and after that", images)
     lab.sh("printf '#!/bin/sh\\n' >/etc/libvirt/hooks/qemu; virsh pool-destroy images", node=target)

@@ -124,7 +124,7 @@ def power(lab):
     becomes("and is off", None, lambda: lab.agent_pid("node2"))
     with Terminal("node1", size=(120, 40)) as console, proves("the console shuts down the last one, without a quorum"):
         console.shows("node1")
-        console.go("3", "▌.*node1 +● up")
+        console.go("3", "▌.*node1 +▲ no quorum")
         search(console, "power the node off", "power the node off")
         console.go("Enter", "With disks")
         console.go("F10", "node1 will be powered off", "Go on")
