@@ -391,6 +391,8 @@ static void explain_unknown_node(const ProxmoxCall *call, GError **error)
 {
     if (compat_emulates_gantry_0_2(COMPAT_ERROR_CODES))
         return;
+    if (!*call->own) /* without its agent, the API knows no node at all */
+        return;
     if (!g_error_matches(*error, WIRE_ERROR, WIRE_ERROR_UNREACHABLE) || !call->node ||
         g_str_equal(call->node, call->own) ||
         wire_array_find(call->greeting.peers, "name", call->node))
