@@ -24,7 +24,7 @@ within() {
 says() { # WORDS COMMAND...: what it prints has these words
     local words=$1
     shift
-    "$@" 2>&1 | tee /dev/stderr | grep -qF -- "$words"
+    "$@" 2>&1 | tee /dev/stderr | grep -cF -- "$words" >/dev/null # with -q, a long output would break the pipe
 }
 refused() { # WORDS COMMAND...: it fails, with these words
     local words=$1 said
