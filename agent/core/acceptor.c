@@ -1,11 +1,13 @@
 #include "agent/core/acceptor.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <glib-unix.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-enum { BURST = 32 };
+enum { BURST = 32, RESERVED_DESCRIPTORS = 128 };
 
 struct Acceptor {
     int descriptor;
@@ -26,12 +28,31 @@ static gboolean on_accept_pause_over(gpointer user)
     return G_SOURCE_REMOVE;
 }
 
+/* Like accept4(), but fails with EMFILE rather than take one of the last descriptors. The
+ * agent's own work needs them, and GLib aborts if it gets none. */
+static int accept_outside_reserve(int listening)
+{
+    const int lowest_free = fcntl(listening, F_DUPFD_CLOEXEC, 0);
+    if (lowest_free < 0)
+        return -1;
+    (void)close(lowest_free);
+
+    struct rlimit limit = {RLIM_INFINITY, RLIM_INFINITY};
+    (void)getrlimit(RLIMIT_NOFILE, &limit);
+    if ((rlim_t)lowest_free + RESERVED_DESCRIPTORS >= limit.rlim_cur) {
+        errno = EMFILE;
+        return -1;
+    }
+
+    return accept4(listening, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+}
+
 static gboolean on_incoming_connection(int descriptor, GIOCondition condition, gpointer user)
 {
     Acceptor *acceptor = user;
 
     for (int i = 0; i < BURST; i++) {
-        int connection = accept4(descriptor, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+        int connection = accept_outside_reserve(descriptor);
         if (connection >= 0) {
             acceptor->out_of_resources = FALSE;
             acceptor->on_accept(connection, acceptor->user);

@@ -1,7 +1,7 @@
 /* core/acceptor - accepts connections on a listening socket, in the main loop.
  *
  * Each connection is passed to a callback as a non-blocking, close-on-exec descriptor. When the
- * process or the system runs out of descriptors, connections stay in the backlog and accepting
+ * process or the system is short of descriptors, connections stay in the backlog and accepting
  * is retried every ACCEPTOR_PAUSE; the start of this condition is logged. */
 #pragma once
 

@@ -62,7 +62,7 @@ def descriptors(lab, rpc):
     pid = lab.agent_pid()
     log = "grep -c 'not accepting connections' /var/log/gantryd.log || :"
     used = int(lab.sh(f"ls /proc/{pid}/fd | wc -l"))
-    lab.run("prlimit", "--pid", str(pid), f"--nofile={used + 20}:")
+    lab.run("prlimit", "--pid", str(pid), f"--nofile={used + 128 + 20}:")  # the agent keeps 128 for itself
     opener = lab.popen("run", "node1", "python3", "-c", OPENER, stdout=subprocess.PIPE)
     opener.stdout.readline()
     check("the agent says that it has none", eventually(lambda: int(lab.sh(log)) > 0), lab.sh("tail -5 /var/log/gantryd.log"))
@@ -73,10 +73,12 @@ def descriptors(lab, rpc):
     check("without filling its log", int(lab.sh(log)) - before <= 4, lab.sh(log))
     spent = sum(map(int, lab.sh(ticks).split())) - spent
     check("nor a processor", spent < 100, f"{spent} ticks in 3 s")
+    done("an open session can still start a task", rpc, "guest.pause", guest="c2")
     opener.kill()
     lab.sh("for p in /proc/[0-9]*; do tr '\\0' ' ' <$p/cmdline 2>/dev/null | grep -q '^python3 -c .*held.append' &&"
            "kill -9 ${p#/proc/}; done; :")
     becomes("it answers again when there are some", 0, lambda: lab.try_run("gantry", "-H", "local", "whoami").returncode)
+    same("without a restart", pid, lab.agent_pid())
 
 
 def test(lab):
