@@ -450,7 +450,7 @@ static void record_pending_rename(Agent *agent, const TaskInfo *info)
     if (task_info_has_ended(info) || !name || !driver->renamed_native_id)
         return;
     g_autofree char *native = driver->renamed_native_id(info->native, name);
-    guest_table_expect_rename(agent->guests, info->object, native);
+    guest_table_expect_rename(agent->guests, info->object, info->native, native);
 }
 
 static void on_guest_change_task_ended(Agent *agent, const TaskInfo *info)

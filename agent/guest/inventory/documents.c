@@ -241,6 +241,19 @@ static gboolean is_being_renamed_to_uuid_or_path(gpointer number, gpointer owner
     return g_strcmp0(((const GuestVmidClaim *)owner)->next_native, native) == 0;
 }
 
+void guest_documents_catch_up_with_rename(GuestDocuments *documents, int number,
+                                          const char *from, const char *to)
+{
+    GuestVmidClaim *owner = guest_vmid_claim_find(documents, number);
+    if (!owner || g_str_equal(owner->native, to))
+        return;
+    if (guest_vmid_claim_had_uuid_or_path(owner, from))
+        return;
+
+    g_autofree char *name = g_path_get_basename(from);
+    guest_vmid_claim_set_uuid_or_path(documents, owner, from, name);
+}
+
 void guest_documents_announce_rename(GuestDocuments *documents, int number, const char *native)
 {
     GuestVmidClaim *owner = guest_vmid_claim_find(documents, number);

@@ -81,6 +81,10 @@ void guest_documents_expect_migration(GuestDocuments *documents, GuestKind kind,
                                       const char *native, const char *name);
 void guest_documents_take_ownership(GuestDocuments *documents, int number);
 void guest_documents_forget_ownership(GuestDocuments *documents, int number);
+/* Call before announcing a rename. After a restart, the store may lack the one before it, whose
+ * record would then look like another guest's. */
+void guest_documents_catch_up_with_rename(GuestDocuments *documents, int number,
+                                          const char *from, const char *to);
 /* Announces a rename that changes the native identifier; NULL withdraws it. The guest keeps its
  * number under either identifier; the number moves to the new one when that is first seen. */
 void guest_documents_announce_rename(GuestDocuments *documents, int number, const char *native);

@@ -103,7 +103,8 @@ void guest_table_set_task(GuestTable *table, const char *id, const char *task,
  * node or has already left it. */
 gboolean guest_table_guest_has_task(const GuestTable *table, const char *id);
 /* Announces a container's new native identifier: see guest_documents_announce_rename(). */
-void guest_table_expect_rename(GuestTable *table, const char *id, const char *native);
+void guest_table_expect_rename(GuestTable *table, const char *id, const char *from,
+                               const char *to);
 /* Call after a task that may have renamed the guest. Recovering a failed task may have
  * completed the rename, so the rename stays expected unless the guest is seen under its old
  * name. */

@@ -12,9 +12,12 @@
 
 #include <string.h>
 
-void guest_table_expect_rename(GuestTable *table, const char *id, const char *native)
+void guest_table_expect_rename(GuestTable *table, const char *id, const char *from,
+                               const char *to)
 {
-    guest_documents_announce_rename(table->documents, guest_number_in_id(id), native);
+    const int number = guest_number_in_id(id);
+    guest_documents_catch_up_with_rename(table->documents, number, from, to);
+    guest_documents_announce_rename(table->documents, number, to);
 }
 
 void guest_table_end_rename(GuestTable *table, const char *id, gboolean succeeded)

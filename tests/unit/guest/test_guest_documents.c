@@ -450,6 +450,26 @@ static void test_rename_undone(Fixture *fixture, gconstpointer data)
     g_assert_cmpint(guest_documents_get_vmid(fixture->documents, "new"), ==, 0);
 }
 
+/* The agent has restarted during a rename, and the record of the one before arrives late. */
+static void test_rename_ahead_of_store(Fixture *fixture, gconstpointer data)
+{
+    static const char late[] = "{\"kind\":\"vm\",\"native\":\"second\",\"node\":\"node1\"}";
+    g_assert_cmpint(number_of(fixture, "first"), ==, 100);
+    WAIT_FOR(is_written(fixture, 100));
+
+    StoreTransaction *transaction = store_transaction_new();
+    store_transaction_put(transaction, "guest/100", late, strlen(late));
+    store_commit(fixture->store, transaction, NULL, NULL);
+
+    guest_documents_catch_up_with_rename(fixture->documents, 100, "second", "third");
+    guest_documents_announce_rename(fixture->documents, 100, "third");
+    g_assert_cmpint(number_of(fixture, "third"), ==, 100);
+
+    WAIT_FOR(fixture->renumbered ||
+             (is_written(fixture, 100) && is_stored_as(fixture, 100, "third")));
+    g_assert_cmpint(fixture->renumbered, ==, 0);
+}
+
 int main(int argc, char **argv)
 {
     g_test_init(&argc, &argv, NULL);
@@ -463,6 +483,7 @@ int main(int argc, char **argv)
     ADD("stale-state", test_stale_state);
     ADD("moves", test_moves);
     ADD("rename-undone", test_rename_undone);
+    ADD("rename-ahead-of-store", test_rename_ahead_of_store);
     ADD("handed-over", test_handed_over);
     ADD("unseen", test_unseen);
     ADD("words", test_words);
