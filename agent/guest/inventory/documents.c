@@ -87,6 +87,28 @@ static void correct_stale_stored_guest_state(GuestDocuments *documents, GuestVmi
     guest_documents_schedule_flush(documents);
 }
 
+/* After a restart, a rename's announcement may arrive when the guest already has its new name,
+ * and has been taken for a new one. */
+static void follow_announced_rename(GuestDocuments *documents, GuestVmidClaim *owner,
+                                    const char *native)
+{
+    if (!native || owner->seen)
+        return;
+    text_replace_with_copy(&owner->next_native, native);
+
+    const GuestVmidClaim *found = g_hash_table_lookup(documents->by_native, native);
+    if (!found || guest_document_find(documents, found->number, ""))
+        return;
+
+    const int from = found->number, to = owner->number;
+    g_autofree char *name = g_strdup(found->name);
+    owner->withdrawn = found->writing ? from : 0;
+    guest_documents_forget_ownership(documents, from);
+    guest_vmid_claim_set_uuid_or_path(documents, owner, native, name);
+    guest_documents_schedule_flush(documents);
+    documents->events.renumbered(native, from, to, documents->user);
+}
+
 static void load_guest_number_assignment(GuestDocuments *documents, int number,
                                          const json_t *object)
 {
@@ -101,6 +123,13 @@ static void load_guest_number_assignment(GuestDocuments *documents, int number,
     GuestVmidClaim *known = g_hash_table_lookup(documents->by_native, native);
     if (known && known->number == number) {
         correct_stale_stored_guest_state(documents, known, record.state);
+        follow_announced_rename(documents, known, record.next_native);
+        return;
+    }
+
+    /* This is the agent's own claim from before it knew the guest's real number. */
+    if (known && known->withdrawn == number && !guest_vmid_claim_find(documents, number)) {
+        guest_documents_remove(documents, number);
         return;
     }
 
@@ -119,8 +148,12 @@ static void load_guest_number_assignment(GuestDocuments *documents, int number,
      * twice. */
     if (other && other->seen && !other->visiting)
         guest_vmid_assign_next_unused(documents, other);
+
+    int withdrawn = 0;
     if (known) {
         int from = known->number;
+        if (known->writing && !guest_document_find(documents, from, ""))
+            withdrawn = from;
         guest_documents_forget_ownership(documents, from);
         documents->events.renumbered(native, from, number, documents->user);
     }
@@ -128,12 +161,13 @@ static void load_guest_number_assignment(GuestDocuments *documents, int number,
     GuestVmidClaim *owner =
         guest_vmid_claim_add(documents, number, kind, native, WIRE_OR(record, name, ""));
     text_replace_with_copy(&owner->state, record.state);
-    owner->next_native = g_strdup(record.next_native);
+    owner->withdrawn = withdrawn;
     /* Rewrite a document from an older release, to add "node" and "identity". */
     owner->written = record.given.node && json_object_get(object, "identity");
     if (!owner->written)
         guest_documents_schedule_flush(documents);
     owner->seen = FALSE;
+    follow_announced_rename(documents, owner, record.next_native);
 }
 
 /* Handles a change or deletion of the store document that assigns a guest number. */

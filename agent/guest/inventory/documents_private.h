@@ -15,6 +15,7 @@ typedef struct {
      * back. Emptied once the current one is written. */
     GPtrArray *former_natives;
     char *next_native; /* see guest_documents_announce_rename(); or NULL */
+    int withdrawn;     /* a number given up while its first write was in progress; or 0 */
     gboolean seen;     /* in use or claimed on this node, not just read from the store */
     gboolean written;  /* the guest's document in the cluster store matches these fields */
     gboolean writing;  /* a write of the guest's document is in progress */

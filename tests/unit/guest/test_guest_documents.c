@@ -470,6 +470,40 @@ static void test_rename_ahead_of_store(Fixture *fixture, gconstpointer data)
     g_assert_cmpint(fixture->renumbered, ==, 0);
 }
 
+/* The agent has restarted after a rename, and sees the guest before its store has caught up. */
+static void check_late_record(Fixture *fixture, const char *late)
+{
+    g_assert_cmpint(number_of(fixture, "old"), ==, 100);
+    WAIT_FOR(is_written(fixture, 100));
+    close_all(fixture);
+    open_all(fixture);
+
+    StoreTransaction *transaction = store_transaction_new();
+    store_transaction_put(transaction, "guest/100", late, strlen(late));
+    store_commit(fixture->store, transaction, NULL, NULL);
+    g_assert_cmpint(number_of(fixture, "new"), ==, 101);
+    g_assert_cmpint(number_of(fixture, "later"), ==, 102);
+
+    WAIT_FOR(is_written(fixture, 102));
+    WAIT_FOR(guest_documents_number_is_free(fixture->documents, 101));
+    WAIT_FOR(is_written(fixture, 100));
+    g_assert_cmpint(fixture->renumbered, ==, 100);
+    g_assert_cmpint(number_of(fixture, "new"), ==, 100);
+    g_assert_cmpuint(count_all(fixture), ==, 2);
+}
+
+static void test_late_rename(Fixture *fixture, gconstpointer data)
+{
+    check_late_record(fixture, "{\"kind\":\"vm\",\"native\":\"new\",\"node\":\"node1\"}");
+}
+
+static void test_late_announcement(Fixture *fixture, gconstpointer data)
+{
+    check_late_record(
+        fixture,
+        "{\"kind\":\"vm\",\"native\":\"old\",\"next_native\":\"new\",\"node\":\"node1\"}");
+}
+
 int main(int argc, char **argv)
 {
     g_test_init(&argc, &argv, NULL);
@@ -484,6 +518,8 @@ int main(int argc, char **argv)
     ADD("moves", test_moves);
     ADD("rename-undone", test_rename_undone);
     ADD("rename-ahead-of-store", test_rename_ahead_of_store);
+    ADD("late-rename", test_late_rename);
+    ADD("late-announcement", test_late_announcement);
     ADD("handed-over", test_handed_over);
     ADD("unseen", test_unseen);
     ADD("words", test_words);
