@@ -273,7 +273,7 @@ def live_nics(lab, rpc):
         await_boot(lab, "box")
     lab.run("ip", "link", "set", "away", "name", "vmbr0")
     inside(lab, "box", "ip link add taken type bridge")
-    holds("a NIC that cannot be added says so", "net2 takes effect at its next start",
+    holds("a NIC that cannot be added says so", "net2 holds from its next start on",
           lab.sh("pct set $1 -net2 name=taken,bridge=red 2>&1", number))
     same("and is pending", ["net2"], [one["item"] for one in rpc.call("guest.pending", guest="box")["pending"]])
     done("until it is reverted", rpc, "guest.revert", guest="box")

@@ -517,8 +517,7 @@ static int set_config_keys(Tool *tool)
     WIRE_EACH (pve_pending, entry, entries)
         if (g_str_has_prefix(entry.key, "net") && json_object_get(tool->options, entry.key) &&
             entry.pending)
-            (void)fprintf(stderr,
-                          "WARN: the container is running: %s takes effect at its next start\n",
+            (void)fprintf(stderr, "WARN: the container runs: %s holds from its next start on\n",
                           entry.key);
     return status;
 }
