@@ -25,12 +25,32 @@ char *disk_fstab_read(const char *path, GError **error)
     return wire_fail_null(error, WIRE_ERROR_STORAGE, "%s", failure->message);
 }
 
+/* Turns LABEL='a' into LABEL=a in place, as mount(8) reads it. LABEL=Bob's stays as it is. */
+static void strip_single_quotes(char *source)
+{
+    char *equals = strchr(source, '=');
+    if (!equals || equals[1] != '\'')
+        return;
+
+    char *value = equals + 2;
+    char *closing = strrchr(value, '\'');
+    if (!closing)
+        return;
+
+    *closing = '\0';
+    memmove(equals + 1, value, strlen(value) + 1);
+}
+
 /* Like mounts_parse_fstab(), without the quotes of tags such as UUID="...". */
 static GPtrArray *parse_unquoted(const char *text)
 {
     g_autoptr(GString) plain = g_string_new(text);
     (void)g_string_replace(plain, "\"", "", 0);
-    return mounts_parse_fstab(plain->str);
+
+    GPtrArray *entries = mounts_parse_fstab(plain->str);
+    PTR_EACH (const FstabEntry, entry, entries)
+        strip_single_quotes(entry->source);
+    return entries;
 }
 
 /* Returns the UUID by which the entry names its device, or NULL. */

@@ -40,6 +40,9 @@ def wiping(lab, rpc, other, disk):
     lib.until(lambda: lab.try_run("umount", "/mnt/old").returncode == 0, "the agent does not measure it just now")
     lab.sh("cp /etc/fstab /root/fstab && echo 'LABEL=old /mnt/old ext4' >>/etc/fstab")
     stays("nor one that the next boot mounts", "/etc/fstab", lab, rpc, disk)
+    for source in ('LABEL="old"', "LABEL='old'"):
+        lab.sh('cp /root/fstab /etc/fstab && echo "$1 /mnt/old ext4" >>/etc/fstab', source)
+        stays(f"also as {source}", "/mnt/old in /etc/fstab", lab, rpc, disk)
     lab.run("cp", "/root/fstab", "/etc/fstab")
     lab.sh('echo "safe UUID=$(blkid -p -o value -s UUID "$1") none luks" >/etc/crypttab', device)
     stays("or opens as an encrypted volume", "safe in /etc/crypttab", lab, rpc, disk)
