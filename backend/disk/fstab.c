@@ -118,8 +118,9 @@ json_t *disk_fstab_list_managed(const char *text)
     g_autoptr(GPtrArray) entries = parse_unquoted(text);
     PTR_EACH (const FstabEntry, entry, entries) {
         const char *uuid = get_source_uuid(entry);
+        g_autofree char *target = g_canonicalize_filename(entry->path, "/");
         if (uuid && g_uuid_string_is_valid(uuid) && g_str_equal(entry->options, OPTIONS))
-            json_object_set_new(own, entry->path, json_string(uuid));
+            json_object_set_new(own, target, json_string(uuid));
     }
     return own;
 }
@@ -142,8 +143,11 @@ gboolean disk_path_is_at_or_below(const char *path, const char *top)
 
 static gboolean is_entry_of_mount(const FstabEntry *entry, const char *uuid, const char *place)
 {
-    return uuid && g_strcmp0(get_source_uuid(entry), uuid) == 0 &&
-           g_str_equal(entry->path, place);
+    if (!uuid || g_strcmp0(get_source_uuid(entry), uuid) != 0)
+        return FALSE;
+
+    g_autofree char *target = g_canonicalize_filename(entry->path, "/");
+    return g_str_equal(target, place);
 }
 
 static gboolean is_line_of_mount(const char *line, const char *uuid, const char *place)

@@ -167,7 +167,9 @@ def taking_down(lab, rpc, other, disk, second):
          (lab.sh("grep -h /mnt/gantry /etc/fstab /proc/mounts; true", node="node2"), signatures(lab, second)))
     becomes("the other node keeps the storage", ["node1"],
             lambda: rpc.call("storage.settings", storage="data")["nodes"])
+    lab.run("sed", "-i", "s,/mnt/gantry/data,&/,", "/etc/fstab")
     lib.succeeds("the last node takes it down", gantry(lab, "disk", "remove-storage", "data", "dir"))
+    same("with its line, despite a trailing slash", "", lab.sh("grep /mnt/gantry/data /etc/fstab; true"))
     same("and without --wipe keeps the file system", (["xfs"], True),
          (signatures(lab, disk), rpc.refusal("storage.settings", storage="data") is not None))
 
