@@ -72,6 +72,14 @@ def folder_unmounted(lab, rpc):
         rpc.call("storage.remove", storage=name, confirm=name)
 
 
+def bind_mount(lab, rpc):
+    settings = dict(storage="bound", kind="dir", path="/srv/local/bound", mountpoint=True)
+    lab.run("mkdir", "-m", "755", "/srv/local/source", "/srv/local/bound")
+    refused("a plain directory is no mount point", "unavailable", "nothing is mounted", rpc, "storage.add", **settings)
+    lab.run("mount", "--bind", "/srv/local/source", "/srv/local/bound")
+    same("a bind mount within one file system is one", None, rpc.refusal("storage.add", **settings))
+
+
 def pruning(rpc):
     def ids(storage):
         return sorted(one["id"] for one in rpc.call("backup.list", storage=storage)["backups"])
@@ -118,6 +126,7 @@ def test(lab):
     folder_unmounted(lab, rpc)
     pruning(rpc)
     image_size(lab)
+    bind_mount(lab, rpc)
 
 
 lib.run(test)

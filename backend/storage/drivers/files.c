@@ -32,6 +32,12 @@ char *storage_files_root_path(const StorageConfig *storage)
 
 static gboolean is_mount_root(int directory)
 {
+    /* A bind mount may have the device number of its parent directory. */
+    struct statx status;
+    if (statx(directory, "", AT_EMPTY_PATH, 0, &status) == 0 &&
+        (status.stx_attributes & STATX_ATTR_MOUNT_ROOT))
+        return TRUE;
+
     struct stat own, above;
     return fstat(directory, &own) == 0 &&
            fstatat(directory, "..", &above, AT_SYMLINK_NOFOLLOW) == 0 &&
