@@ -46,6 +46,21 @@ static char *find_mount_point(const char *path)
     return directory ? g_strdup("/") : NULL;
 }
 
+/* Returns the entry's mount point with a final slash. Resolves its symlinks only if path leads
+ * through it: looking at any other mount point could hang on a dead server. */
+static char *resolve_fstab_mount_point(const FstabEntry *entry, const char *path)
+{
+    g_autofree char *point = g_build_filename(entry->path, "/", NULL);
+    g_autofree char *directory = g_build_filename(path, "/", NULL);
+    if (!g_str_has_prefix(directory, point))
+        return g_steal_pointer(&point);
+
+    g_autofree char *real = realpath(point, NULL);
+    if (!real)
+        return g_steal_pointer(&point);
+    return g_build_filename(real, "/", NULL);
+}
+
 /* Returns the innermost mount point in /etc/fstab that holds path, with a final slash, or NULL.
  * Used for a storage that was never seen mounted, and so has no recorded mount point. */
 static char *find_fstab_mount_point(const char *path)
@@ -57,7 +72,7 @@ static char *find_fstab_mount_point(const char *path)
 
     char *found = NULL;
     PTR_EACH (const FstabEntry, entry, entries) {
-        g_autofree char *point = g_build_filename(entry->path, "/", NULL);
+        g_autofree char *point = resolve_fstab_mount_point(entry, path);
         if (g_str_has_prefix(directory, point) && (!found || strlen(point) > strlen(found)))
             text_replace_owned(&found, g_steal_pointer(&point));
     }

@@ -80,6 +80,15 @@ def bind_mount(lab, rpc):
     same("a bind mount within one file system is one", None, rpc.refusal("storage.add", **settings))
 
 
+def linked_mount_point(lab, rpc):
+    settings = dict(storage="linked", kind="dir", path="/mnt/link")
+    lab.sh("mkdir /mnt/real && ln -s real /mnt/link && echo 'tmpfs /mnt/link tmpfs mode=755' >>/etc/fstab")
+    refused("an empty mount point that fstab names by a symlink is no storage", "unavailable",
+            "nothing is mounted on /mnt/real", rpc, "storage.add", **settings)
+    lab.run("mount", "/mnt/link")
+    same("until it is mounted", None, rpc.refusal("storage.add", **settings))
+
+
 def pruning(rpc):
     def ids(storage):
         return sorted(one["id"] for one in rpc.call("backup.list", storage=storage)["backups"])
@@ -127,6 +136,7 @@ def test(lab):
     pruning(rpc)
     image_size(lab)
     bind_mount(lab, rpc)
+    linked_mount_point(lab, rpc)
 
 
 lib.run(test)
