@@ -111,6 +111,28 @@ def proxmox(lab, rpc):
     same("and the unreferenced ones when asked", ["mine.qcow2"], names())
 
 
+def storage_away(lab, rpc):
+    def unused():
+        return [line for line in lab.run("qm", "config", "803").splitlines() if line.startswith("unused")]
+
+    def is_listed():
+        return ("unused0", "away:images/vm-803-disk-0.qcow2") in disks(rpc, "vm/803")
+    lab.run("mkdir", "-p", "/srv/local/away")
+    rpc.call("storage.add", storage="away", kind="dir", path="/srv/local/away")
+    lab.sh("qm create 803 --memory 96 --scsi0 away:0.01 && qm set 803 --delete scsi0")
+    lab.sh("qm set 803 --scsi1 local:0.01")
+    before = unused()
+    same("a disk is detached", ["unused0: away:803/vm-803-disk-0.qcow2"], before)
+
+    lab.run("mv", "/srv/local/away", "/srv/local/aside")
+    lab.run("qm", "set", "803", "--delete", "scsi1")
+    holds("the key of a volume whose storage is away goes to no other", "unused1: local:", unused())
+
+    lab.run("mv", "-T", "/srv/local/aside", "/srv/local/away")
+    lib.until(is_listed, "the volume is back under its key")
+    lab.run("qm", "destroy", "803")
+
+
 def container(lab, rpc):
     data = "local:rootdir/ct-105-disk-1"
     rpc.task("guest.create", type="ct", name="j", number=105, template="busybox", bridge="none")
@@ -164,6 +186,7 @@ def test(lab):
     proxmox(lab, rpc)
     container(lab, rpc)
     foreign_root(lab, rpc)
+    storage_away(lab, rpc)
 
 
 lib.run(test)

@@ -215,21 +215,22 @@ static gboolean is_downloaded_image(const StorageVolume *volume)
            !g_str_has_suffix(volume->name, ".raw") && !g_str_has_suffix(volume->name, ".qcow2");
 }
 
-static void add_unused_volumes_of_storage(const GuestContext *guest, const char *storage,
-                                          const json_t *disks, const json_t *record,
-                                          json_t *unused)
+/* Returns FALSE if the storage cannot be listed. */
+static gboolean add_unused_volumes_of_storage(const GuestContext *guest, const char *storage,
+                                              const json_t *disks, const json_t *record,
+                                              json_t *unused)
 {
     StorageConfig config;
     StorageListing listing = {0};
     const StorageDriver *driver = storage_config_find(guest->catalog, storage, &config, NULL);
     if (!driver)
-        return;
+        return FALSE;
     if (!driver->activate(&config, NULL))
-        return;
+        return FALSE;
 
     config.only_guest = number_in_all_volume_names(guest);
     if (!driver->list(&config, &listing, NULL))
-        return;
+        return FALSE;
 
     PTR_EACH (const StorageVolume, one, listing.volumes) {
         StorageFormat format = STORAGE_RAW;
@@ -263,6 +264,7 @@ static void add_unused_volumes_of_storage(const GuestContext *guest, const char 
                 volume_record_find_loan(guest->catalog, volume, guest->id).lender));
     }
     storage_listing_clear(&listing);
+    return TRUE;
 }
 
 static gboolean has_unused_volume_on_storage(const json_t *record, const char *storage)
@@ -276,14 +278,40 @@ static gboolean has_unused_volume_on_storage(const json_t *record, const char *s
     return FALSE;
 }
 
+/* Adds the record's volumes on a storage to `names`, by key, without accessing the storage. The
+ * record also has volumes that were deleted since. */
+static void add_recorded_volumes(const GuestContext *guest, const char *storage,
+                                 const json_t *disks, const json_t *record, json_t *names)
+{
+    g_autofree char *prefix = g_strconcat(storage, ":", NULL);
+    JSON_EACH (entry, record) {
+        const char *volume = volume_of_unused_disk_entry(entry);
+        if (!volume || !g_str_has_prefix(volume, prefix))
+            continue;
+        if (!volume_is_owned_by(guest->catalog, volume, guest->id))
+            continue;
+        if (guest_disks_any_uses_volume(guest->catalog, disks, volume))
+            continue;
+
+        g_autofree char *key = g_strdup_printf("unused%zu", EACH_INDEX(entry));
+        wire_set_string(names, key, volume);
+    }
+}
+
+/* unchecked (may be NULL) gets the record's volumes on storages that cannot be listed. */
 static json_t *list_unused_volumes(const GuestContext *guest, const json_t *disks,
-                                   const json_t *record, gboolean everywhere)
+                                   const json_t *record, gboolean everywhere, json_t *unchecked)
 {
     json_t *unused = json_array();
     g_autoptr(GPtrArray) storages = storage_list_storages_oldest_first(guest->catalog);
-    PTR_EACH (const char, storage, storages)
-        if (everywhere || has_unused_volume_on_storage(record, storage))
-            add_unused_volumes_of_storage(guest, storage, disks, record, unused);
+    PTR_EACH (const char, storage, storages) {
+        if (!everywhere && !has_unused_volume_on_storage(record, storage))
+            continue;
+        if (add_unused_volumes_of_storage(guest, storage, disks, record, unused))
+            continue;
+        if (unchecked)
+            add_recorded_volumes(guest, storage, disks, record, unchecked);
+    }
 
     drop_aliases(guest, disks, unused);
     drop_volumes_of_other_guests(guest, unused);
@@ -293,18 +321,21 @@ static json_t *list_unused_volumes(const GuestContext *guest, const json_t *disk
 json_t *guest_unused_list_volumes(const GuestContext *guest, const json_t *disks)
 {
     g_autoptr(json_t) record = read_unused_disk_list(guest);
-    return list_unused_volumes(guest, disks, record, TRUE);
+    return list_unused_volumes(guest, disks, record, TRUE, NULL);
 }
 
 static json_t *unused_volumes_by_key(const GuestContext *guest, const json_t *record,
-                                     GError **error)
+                                     json_t *unchecked, GError **error)
 {
     if (!json_array_size(record))
         return json_object();
 
     g_autoptr(json_t) disks = guest_disks_list_attached(guest, error);
-    g_autoptr(json_t) unused = disks ? list_unused_volumes(guest, disks, record, FALSE) : NULL;
-    json_t *names = disks ? json_object() : NULL;
+    if (!disks)
+        return NULL;
+
+    g_autoptr(json_t) unused = list_unused_volumes(guest, disks, record, FALSE, unchecked);
+    json_t *names = json_object();
     WIRE_EACH (disk_row, one, unused)
         if (one.disk)
             json_object_set_new(names, one.disk, json_string(one.volume));
@@ -314,13 +345,13 @@ static json_t *unused_volumes_by_key(const GuestContext *guest, const json_t *re
 json_t *guest_unused_volumes_by_key(const GuestContext *guest, GError **error)
 {
     g_autoptr(json_t) record = read_unused_disk_list(guest);
-    return unused_volumes_by_key(guest, record, error);
+    return unused_volumes_by_key(guest, record, NULL, error);
 }
 
 char *guest_unused_find_volume(const GuestContext *guest, const char *key, GError **error)
 {
     g_autoptr(json_t) record = read_unused_disk_list(guest);
-    g_autoptr(json_t) unused = unused_volumes_by_key(guest, record, error);
+    g_autoptr(json_t) unused = unused_volumes_by_key(guest, record, NULL, error);
     if (!unused)
         return NULL;
 
@@ -355,11 +386,14 @@ gboolean guest_unused_volumes_add(const GuestContext *guest, const char *volume,
     if (!guest_owns_volume(guest, volume))
         return TRUE;
 
-    g_autoptr(json_t) record = read_unused_disk_list(guest),
-                      names = unused_volumes_by_key(guest, record, error);
+    g_autoptr(json_t) record = read_unused_disk_list(guest), unchecked = json_object();
+    g_autoptr(json_t) names = unused_volumes_by_key(guest, record, unchecked, error);
     gboolean placed = FALSE;
     if (!names)
         return FALSE;
+
+    /* A volume keeps its key while its storage is down: a script may delete it by that key. */
+    (void)json_object_update(names, unchecked);
 
     for (size_t i = 0; i < json_array_size(record); i++) {
         g_autofree char *name = g_strdup_printf("unused%zu", i);
