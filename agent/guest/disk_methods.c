@@ -42,6 +42,7 @@ enum {
     LIST_SECONDS = 20,
     LIST_DEADLINE = 25000,
     UNUSED_DEADLINE = 5000,
+    RECORDS_DEADLINE = 2000,
     MEASURE_DEADLINE = 2000
 };
 
@@ -160,17 +161,59 @@ static void submit_job(const Request *request, const Guest *guest, guint deadlin
                        deadline, run, done, user);
 }
 
-/* request->row->data points to the worker's deadline for this method. */
-static void serve_guest_disks_list(Request *request)
+/* Returns the request's guest, or fails the request and returns NULL. */
+static const Guest *resolve_guest_or_fail(Request *request)
 {
     GError *error = NULL;
     const Guest *guest = guest_table_resolve(request->agent->guests,
                                              guest_disks_params(request->params).guest, &error);
     if (guest && guest_check_driver_responds(guest, &error))
-        submit_job(request, guest, *(const guint *)request->row->data, request->row->run,
+        return guest;
+
+    request_fail(request, error);
+    return NULL;
+}
+
+static void serve_guest_disks_list(Request *request)
+{
+    const Guest *guest = resolve_guest_or_fail(request);
+    if (guest)
+        submit_job(request, guest, LIST_DEADLINE, run_list_disks,
                    request_finish_with_worker_result, request);
+}
+
+/* Answers from the records alone, since a storage in trouble is not listed. The job has its own
+ * key, so that it does not queue behind those that hang. */
+static void serve_recorded_unused_volumes(Request *request)
+{
+    const Agent *agent = request->agent;
+    const Guest *guest = resolve_guest_or_fail(request);
+    if (!guest)
+        return;
+
+    json_t *catalog = storage_catalog_build(agent);
+    JSON_MEMBERS (name, storage, catalog)
+        wire_set_string(storage, "trouble", "a storage is slow");
+
+    g_autofree char *key = g_strdup_printf("the disk list of %s", guest->id);
+    guest_query_submit(agent, guest_query_new(agent, guest, catalog), key, RECORDS_DEADLINE,
+                       run_list_unused_volumes, request_finish_with_worker_result, request);
+}
+
+static void on_unused_volumes_listed(gpointer result, const GError *error, gpointer request)
+{
+    if (g_error_matches(error, WIRE_ERROR, WIRE_ERROR_TIMEOUT))
+        serve_recorded_unused_volumes(request);
     else
-        request_fail(request, error);
+        request_finish_with_worker_result(result, error, request);
+}
+
+static void serve_unused_volumes(Request *request)
+{
+    const Guest *guest = resolve_guest_or_fail(request);
+    if (guest)
+        submit_job(request, guest, UNUSED_DEADLINE, run_list_unused_volumes,
+                   on_unused_volumes_listed, request);
 }
 
 /* ---- guest.sizes ---- */
@@ -560,10 +603,8 @@ const HandlerRow handlers_needs[] = {
     {"migration.needs", serve_local_users, .run = query_local_guests_using_paths},
     {"guest.removal", serve_removal_or_rollback_plan, .run = compute_guest_removal_plan},
     {"guest.rollback_plan", serve_removal_or_rollback_plan, .run = plan_rollback_in_worker},
-    {"guest.disks", serve_guest_disks_list, .run = run_list_disks,
-     .data = &(const guint){LIST_DEADLINE}},
-    {"guest.unused", serve_guest_disks_list, .run = run_list_unused_volumes,
-     .data = &(const guint){UNUSED_DEADLINE}},
+    {"guest.disks", serve_guest_disks_list},
+    {"guest.unused", serve_unused_volumes},
     {"guest.image_volumes", serve_image_volumes},
     {"guest.sizes", serve_guest_disks_measure},
     {NULL, NULL},

@@ -121,12 +121,16 @@ def storage_away(lab, rpc):
     rpc.call("storage.add", storage="away", kind="dir", path="/srv/local/away")
     lab.sh("qm create 803 --memory 96 --scsi0 away:0.01 && qm set 803 --delete scsi0")
     lab.sh("qm set 803 --scsi1 local:0.01")
+    lab.sh("qm set 803 --scsi2 away:0.01 && qm set 803 --delete scsi2 && qm set 803 --delete unused1")
     before = unused()
     same("a disk is detached", ["unused0: away:803/vm-803-disk-0.qcow2"], before)
 
     lab.run("mv", "/srv/local/away", "/srv/local/aside")
+    same("qm config has it while its storage is away, but not a deleted one", before, unused())
+    holds("deleting it names the storage", "storage away",
+          lab.try_run("qm", "set", "803", "--delete", "unused0").stderr)
     lab.run("qm", "set", "803", "--delete", "scsi1")
-    holds("the key of a volume whose storage is away goes to no other", "unused1: local:", unused())
+    holds("the key of a volume whose storage is away goes to no other", "unused2: local:", unused())
 
     lab.run("mv", "-T", "/srv/local/aside", "/srv/local/away")
     lib.until(is_listed, "the volume is back under its key")

@@ -344,14 +344,22 @@ static json_t *unused_volumes_by_key(const GuestContext *guest, const json_t *re
 
 json_t *guest_unused_volumes_by_key(const GuestContext *guest, GError **error)
 {
-    g_autoptr(json_t) record = read_unused_disk_list(guest);
-    return unused_volumes_by_key(guest, record, NULL, error);
+    g_autoptr(json_t) record = read_unused_disk_list(guest), unchecked = json_object();
+    json_t *names = unused_volumes_by_key(guest, record, unchecked, error);
+    if (!names)
+        return NULL;
+
+    /* Detaching a volume records its owner, and deleting it drops that record. */
+    JSON_MEMBERS (key, volume, unchecked)
+        if (volume_record_find(guest->catalog, json_string_value(volume)).volume)
+            (void)json_object_set(names, key, volume);
+    return names;
 }
 
 char *guest_unused_find_volume(const GuestContext *guest, const char *key, GError **error)
 {
     g_autoptr(json_t) record = read_unused_disk_list(guest);
-    g_autoptr(json_t) unused = unused_volumes_by_key(guest, record, NULL, error);
+    g_autoptr(json_t) unused = guest_unused_volumes_by_key(guest, error);
     if (!unused)
         return NULL;
 
