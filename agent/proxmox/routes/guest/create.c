@@ -10,6 +10,7 @@
 #include "backend/wire/params/guest.h"
 #include "backend/wire/values/volume_name.h"
 
+#include <stdio.h>
 #include <string.h>
 
 /* ---- reading ---- */
@@ -117,7 +118,22 @@ void proxmox_guest_clear(ProxmoxGuest *guest)
     json_decref(guest->current);
 }
 
-gboolean proxmox_guest_read(const ProxmoxCall *call, ProxmoxGuest *guest, GError **error)
+/* A node of an earlier release has no guest.unused method, and no unusedN either. */
+static json_t *read_unused_volumes(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    json_t *unused = proxmox_rpc_get_result_field(
+        call, "guest.unused", json_pack("{s:s}", "guest", call->guest), "unused", &failure);
+    if (failure && wire_error_code(failure) != WIRE_ERROR_METHOD)
+        return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE,
+                              "cannot list the unused disks of %s: %s", call->guest,
+                              failure->message);
+    return unused;
+}
+
+/* Also succeeds without the unusedN keys, and then sets unused_error (may be NULL). */
+static gboolean read_guest(const ProxmoxCall *call, ProxmoxGuest *guest, GError **unused_error,
+                           GError **error)
 {
     g_autoptr(json_t) found = proxmox_call_gantryd_for_guest(call, "guest.spec", error);
     if (!found)
@@ -132,8 +148,7 @@ gboolean proxmox_guest_read(const ProxmoxCall *call, ProxmoxGuest *guest, GError
     if (!guest->spec)
         return FALSE;
 
-    g_autoptr(json_t) unused = proxmox_rpc_get_result_field(
-        call, "guest.unused", json_pack("{s:s}", "guest", call->guest), "unused", NULL);
+    g_autoptr(json_t) unused = read_unused_volumes(call, unused_error);
     g_autoptr(GuestSpec) running = guest_spec_from_json(call->kind, reply.running, NULL);
     if (running)
         guest_spec_set_proxmox_keys(running, guest->spec->remembered);
@@ -146,6 +161,24 @@ gboolean proxmox_guest_read(const ProxmoxCall *call, ProxmoxGuest *guest, GError
         return wire_fail(
             error, WIRE_ERROR_FAILED,
             "detected modified configuration - file changed by other user? Try again.");
+    return TRUE;
+}
+
+gboolean proxmox_guest_read(const ProxmoxCall *call, ProxmoxGuest *guest, GError **error)
+{
+    return read_guest(call, guest, NULL, error);
+}
+
+/* Proxmox's reply has no place for a warning, so it goes to the command's standard error, or to
+ * the API server's log. */
+static gboolean read_guest_to_show(const ProxmoxCall *call, ProxmoxGuest *guest, GError **error)
+{
+    g_autoptr(GError) unused_error = NULL;
+    if (!read_guest(call, guest, &unused_error, error))
+        return FALSE;
+
+    if (unused_error)
+        (void)fprintf(stderr, "WARN: unusedN is left out: %s\n", unused_error->message);
     return TRUE;
 }
 
@@ -187,7 +220,7 @@ static json_t *show_config(const ProxmoxCall *call, GError **error)
     g_auto(ProxmoxGuest) guest = {0};
     if (*call->args.snapshot)
         return read_snapshot_config(call, call->args.snapshot, error);
-    if (!proxmox_guest_read(call, &guest, error))
+    if (!read_guest_to_show(call, &guest, error))
         return NULL;
     return json_incref(call->args.current ? guest.current : guest.config);
 }
@@ -197,7 +230,7 @@ static json_t *show_pending_config(const ProxmoxCall *call, GError **error)
 {
     gboolean cloud_init = g_str_has_suffix(call->row->path, "cloudinit");
     g_auto(ProxmoxGuest) guest = {0};
-    if (!proxmox_guest_read(call, &guest, error))
+    if (!read_guest_to_show(call, &guest, error))
         return NULL;
 
     g_autoptr(json_t) all = json_copy(guest.config);
@@ -471,14 +504,27 @@ static void explain_missing_storage(const ProxmoxCall *call, const GuestSpec *sp
         g_prefix_error(error, "storage '%s' does not exist: ", disk->storage);
 }
 
+static gboolean deletes_unused_disk(const ProxmoxCall *call)
+{
+    const WireStrings deleted = WIRE_OR(call->args, idlist, call->args.deletions);
+    STRINGS_EACH (key, deleted)
+        if (g_str_has_prefix(key, "unused"))
+            return TRUE;
+    return FALSE;
+}
+
 /* PUT returns when the change is done; POST returns the task. */
 static json_t *change_config(const ProxmoxCall *call, GError **error)
 {
     gboolean waits = strcmp(call->row->verb, "PUT") == 0;
     g_auto(ProxmoxGuest) guest = {0};
     g_autoptr(json_t) keys = requested_config_keys(call), volumes = json_array();
-    if (!proxmox_guest_read(call, &guest, error) ||
-        !collect_deleted_and_reverted_keys(call, &guest, keys, volumes, error))
+    g_autoptr(GError) unused_error = NULL;
+    if (!read_guest(call, &guest, &unused_error, error))
+        return NULL;
+    if (unused_error && deletes_unused_disk(call))
+        return wire_pass_null(error, &unused_error);
+    if (!collect_deleted_and_reverted_keys(call, &guest, keys, volumes, error))
         return NULL;
 
     /* Drop unchanged keys: clients send back what they have read, including unusedN, which is
