@@ -287,13 +287,19 @@ static gint64 read_number(const char *directory, const char *name)
     return g_ascii_strtoll(text, NULL, 10);
 }
 
-/* Returns the directory's entries as a new sorted array; empty if it does not exist. */
-static json_t *list_directory(const char *parent, const char *directory)
+/* Returns the directory's entries as a new sorted array; empty if it does not exist. If it
+ * cannot be read, the array is empty too, and `unknown` gets the error for that kind of pool.
+ */
+static json_t *list_directory(const char *parent, const char *directory, const char *kind,
+                              json_t *unknown)
 {
     g_autofree char *path = g_build_filename(parent, directory, NULL);
-    g_autoptr(GPtrArray) names = directory_list(path, NULL);
-    if (!names)
+    g_autoptr(GError) failure = NULL;
+    g_autoptr(GPtrArray) names = directory_list(path, &failure);
+    if (!names) {
+        wire_set_nonempty_string(unknown, kind, failure->message);
         return json_array();
+    }
 
     g_ptr_array_sort(names, wire_compare_strings);
     return wire_array_from_ptr_array(names);
@@ -317,13 +323,13 @@ static gboolean md_array_should_be_active(const char *entry, const GPtrArray *al
 
 /* See Linux's Documentation/admin-guide/md.rst. */
 static void read_md_array(const char *sysfs, const char *name, const GPtrArray *all,
-                          json_t *pools)
+                          json_t *pools, json_t *unknown)
 {
     g_autofree char *entry = g_build_filename(sysfs, "block", name, NULL);
     g_autofree char *state = read_attribute(entry, "md/array_state");
     g_autofree char *action = read_attribute(entry, "md/sync_action");
     gint64 missing = read_number(entry, "md/degraded");
-    g_autoptr(json_t) members = list_directory(entry, "slaves");
+    g_autoptr(json_t) members = list_directory(entry, "slaves", "md", unknown);
     gboolean inactive = g_str_equal(state, "inactive");
     if (!*state || g_str_equal(state, "clear") ||
         (inactive && !md_array_should_be_active(entry, all, members)))
@@ -363,11 +369,11 @@ static const char *find_mount(const GPtrArray *all, const json_t *names)
 }
 
 static void read_btrfs_filesystem(const char *sysfs, const char *uuid, const GPtrArray *all,
-                                  json_t *pools)
+                                  json_t *pools, json_t *unknown)
 {
     g_autofree char *entry = g_build_filename(sysfs, "fs/btrfs", uuid, NULL);
-    g_autoptr(json_t) members = list_directory(entry, "devices"),
-                      ids = list_directory(entry, "devinfo");
+    g_autoptr(json_t) members = list_directory(entry, "devices", "btrfs", unknown),
+                      ids = list_directory(entry, "devinfo", "btrfs", unknown);
     const char *mount_point = find_mount(all, members);
     guint missing = 0, faulty = 0;
     if (!mount_point)
@@ -398,22 +404,23 @@ static void read_btrfs_filesystem(const char *sysfs, const char *uuid, const GPt
                     mount_point, mount_point);
 }
 
-void disk_pools_read_md_and_btrfs(const char *sysfs, const json_t *devices, json_t *pools)
+void disk_pools_read_md_and_btrfs(const char *sysfs, const json_t *devices, json_t *pools,
+                                  json_t *unknown)
 {
     g_autoptr(GPtrArray) all = disk_devices_flatten(devices);
-    g_autoptr(json_t) blocks = list_directory(sysfs, "block"),
-                      systems = list_directory(sysfs, "fs/btrfs");
+    g_autoptr(json_t) blocks = list_directory(sysfs, "block", "md", unknown),
+                      systems = list_directory(sysfs, "fs/btrfs", "btrfs", unknown);
 
     JSON_EACH (name, blocks)
         if (g_str_has_prefix(json_string_value(name), "md"))
-            read_md_array(sysfs, json_string_value(name), all, pools);
+            read_md_array(sysfs, json_string_value(name), all, pools, unknown);
     JSON_EACH (uuid, systems)
-        read_btrfs_filesystem(sysfs, json_string_value(uuid), all, pools);
+        read_btrfs_filesystem(sysfs, json_string_value(uuid), all, pools, unknown);
 }
 
 void disk_pools_read(const json_t *devices, json_t *pools, json_t *unknown)
 {
     read_zfs_pools(devices, pools, unknown);
     read_lvm_volume_groups(devices, pools, unknown);
-    disk_pools_read_md_and_btrfs("/sys", devices, pools);
+    disk_pools_read_md_and_btrfs("/sys", devices, pools, unknown);
 }

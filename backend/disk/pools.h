@@ -15,7 +15,8 @@ void disk_pools_parse_zfs(const char *text, const json_t *devices, json_t *pools
 /* Parses `pvs --reportformat json`. Returns FALSE for any other text. Pure. */
 gboolean disk_pools_parse_lvm(const char *text, const json_t *devices, json_t *pools);
 /* Reads md arrays and btrfs file systems. sysfs is "/sys", or a directory like it. */
-void disk_pools_read_md_and_btrfs(const char *sysfs, const json_t *devices, json_t *pools);
+void disk_pools_read_md_and_btrfs(const char *sysfs, const json_t *devices, json_t *pools,
+                                  json_t *unknown);
 
 /* Reads the pools of all kinds. `unknown` gets an error for each kind that fails. Blocks. */
 void disk_pools_read(const json_t *devices, json_t *pools, json_t *unknown);

@@ -13,8 +13,9 @@
 
 #include <string.h>
 
-/* Errors from querying the guests, LVM and ZFS; NULL for a query that worked. */
-#define UNKNOWN(X) X(STRING, guests) X(STRING, lvm) X(STRING, zfs)
+/* Errors from querying the guests and each kind of pool; NULL for a query that worked. */
+#define UNKNOWN(X)                                                                             \
+    X(STRING, guests) X(STRING, lvm) X(STRING, zfs) X(STRING, md) X(STRING, btrfs)
 WIRE_STRUCT(Unknown, unknown_of, UNKNOWN)
 
 typedef struct {
@@ -368,6 +369,10 @@ static const char *explain_unknown_disk_usage(DiskFacts facts, BlockDevice devic
         uncertainty = unknown.lvm;
     if (!uncertainty && g_str_equal(device.fstype, "zfs_member"))
         uncertainty = unknown.zfs;
+    if (!uncertainty && g_str_has_suffix(device.fstype, "_raid_member"))
+        uncertainty = unknown.md;
+    if (!uncertainty && g_str_equal(device.fstype, "btrfs"))
+        uncertainty = unknown.btrfs;
 
     WIRE_EACH (block_device, child, device.children)
         uncertainty = uncertainty ? uncertainty : explain_unknown_disk_usage(facts, child);

@@ -97,7 +97,7 @@ FIELDS(disk_pool_fields, FIELD("pool", TEXT, "its name", "POOL"),
 const WireMethod wire_methods_node_disk[] = {
     READ("disk.list", list_parameters, "the disks, with their use, SMART health and wear",
          "disks and pools",
-         RETURNS(FIELD("unknown", JSON, "why LVM, ZFS or the guests could not be queried")),
+         RETURNS(FIELD("unknown", JSON, "why pools or guests could not be queried")),
          LISTS({"disks", "disk", disk_fields}, {"pools", "disk_pool", disk_pool_fields})),
     READ("disk.show", PARAMETERS(DISK), "a disk, its partitions and its SMART attributes",
          "the disk; refusal says why it can't be wiped"),

@@ -14,6 +14,7 @@
 
 #include <glib/gstdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #define assert_has(text, part)                                                                 \
     do {                                                                                       \
@@ -428,7 +429,9 @@ static json_t *alarms_of_sysfs(const char *sysfs)
     g_autoptr(json_t) facts = server("{}"), pools = json_array();
     change(facts, "sdb", "{'mountpoints': ['/data']}");
 
-    disk_pools_read_md_and_btrfs(sysfs, json_object_get(facts, "devices"), pools);
+    g_autoptr(json_t) unknown = json_object();
+    disk_pools_read_md_and_btrfs(sysfs, json_object_get(facts, "devices"), pools, unknown);
+    g_assert_cmpuint(json_object_size(unknown), ==, 0);
     g_assert_cmpuint(json_array_size(pools), ==, 2);
 
     json_object_set(facts, "pools", pools);
@@ -477,6 +480,29 @@ static void test_sysfs(void)
     assert_has(alarm_text(stopped, "disk-pool/md/md0"), "has failed: it has not started");
 
     g_assert_true(dir_tree_remove(sysfs, NULL));
+}
+
+/* A link to itself, because no mode keeps root from reading a directory. */
+static void test_sysfs_unreadable(void)
+{
+    g_autofree char *directory = g_dir_make_tmp("gantry-disk-XXXXXX", NULL);
+    g_autofree char *sysfs = g_build_filename(directory, "loop", NULL);
+    g_assert_no_errno(symlink("loop", sysfs));
+
+    g_autoptr(json_t) facts = server("{'unknown': {}}"), pools = json_array();
+    disk_pools_read_md_and_btrfs(sysfs, json_object_get(facts, "devices"), pools,
+                                 json_object_get(facts, "unknown"));
+    json_object_set(facts, "pools", pools);
+
+    g_autoptr(json_t) before = json_of("{'disk-pool/md/md0': {}, 'disk-pool/btrfs//data': {}}");
+    g_autoptr(json_t) kept = disk_health_build_alarms(facts, "node1", before);
+    g_assert_true(json_equal(kept, before));
+
+    change(facts, "sda", "{'fstype': 'btrfs', 'children': []}");
+    g_autoptr(json_t) member = row_of(facts, "sda");
+    assert_has(text_of(member, "refusal"), "cannot read the directory");
+
+    g_assert_true(dir_tree_remove(directory, NULL));
 }
 
 /* ---- what is made ---- */
@@ -607,6 +633,7 @@ int main(int argc, char **argv)
     g_test_add_func("/disk/identity", test_identity);
     g_test_add_func("/disk/alarms", test_alarms);
     g_test_add_func("/disk/sysfs", test_sysfs);
+    g_test_add_func("/disk/sysfs-unreadable", test_sysfs_unreadable);
     g_test_add_func("/disk/zpool-arguments", test_zpool_arguments);
     g_test_add_func("/disk/fstab", test_fstab);
     g_test_add_func("/disk/taking-down", test_taking_down);
