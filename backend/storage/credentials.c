@@ -8,6 +8,7 @@
 #include "backend/base/lock.h"
 #include "backend/wire/message.h"
 
+#include <errno.h>
 #include <libvirt/libvirt.h>
 #include <libvirt/virterror.h>
 #include <string.h>
@@ -35,10 +36,15 @@ static json_t *read_credential_metadata(const char *storage)
 }
 
 /* Returns a new object with the metadata of all keys, by storage name. */
-static json_t *read_all_credential_metadata(void)
+static json_t *read_all_credential_metadata(GError **error)
 {
+    g_autoptr(GError) failure = NULL;
+    g_autoptr(GPtrArray) names = directory_list(DIRECTORY, &failure);
+    if (!names)
+        return wire_fail_null(error, WIRE_ERROR_FAILED, "cannot list the Ceph client keys: %s",
+                              failure->message);
+
     json_t *all = json_object();
-    g_autoptr(GPtrArray) names = directory_list(DIRECTORY, NULL);
     PTR_EACH (const char, name, names) {
         if (!g_str_has_suffix(name, ABOUT))
             continue;
@@ -110,7 +116,11 @@ char *storage_credential_find_key_file(const json_t *network)
 
 char *storage_credential_find(const char *config, const char *image, char **user)
 {
-    g_autoptr(json_t) all = read_all_credential_metadata();
+    /* storage_sync_libvirt_secrets() reports an unreadable directory. */
+    g_autoptr(json_t) all = read_all_credential_metadata(NULL);
+    if (!all)
+        return NULL;
+
     g_autofree char *pool = g_path_get_dirname(image);
 
     JSON_MEMBERS (storage, about, all) {
@@ -180,10 +190,16 @@ gboolean storage_sync_libvirt_secrets(virConnectPtr connection, GError **error)
     /* Serialize processes: otherwise a slower one could store an older key under a newer
      * version, or define a second secret with the same usage. */
     g_auto(Descriptor) lock = lock_directory(DIRECTORY, LOCK_EX);
-    if (lock < 0)
+    if (lock < 0 && errno == ENOENT)
         return TRUE;
+    if (lock < 0)
+        return wire_fail_errno(error, WIRE_ERROR_FAILED,
+                               "cannot lock the Ceph client keys in " DIRECTORY);
 
-    g_autoptr(json_t) all = read_all_credential_metadata();
+    g_autoptr(json_t) all = read_all_credential_metadata(error);
+    if (!all)
+        return FALSE;
+
     gboolean ok = TRUE;
     JSON_MEMBERS (storage, about, all)
         ok &= set_libvirt_secret(connection, storage, wire_get_string(about, "version", "?"),
@@ -193,7 +209,9 @@ gboolean storage_sync_libvirt_secrets(virConnectPtr connection, GError **error)
 
 gboolean storage_sync_libvirt_secrets_by_uri(const char *uri, GError **error)
 {
-    g_autoptr(json_t) all = read_all_credential_metadata();
+    g_autoptr(json_t) all = read_all_credential_metadata(error);
+    if (!all)
+        return FALSE;
     if (json_object_size(all) == 0)
         return TRUE;
 

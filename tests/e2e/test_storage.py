@@ -344,9 +344,21 @@ def images(lab, rpc):
     done("and goes", rpc, "guest.delete", guest="fresh", confirm="fresh", all_disks=True)
 
 
+def unreadable_keys(lab, rpc):
+    """Before any storage has a key. A link to itself, because no mode keeps root from reading a directory."""
+    rpc.task("guest.create", type="vm", name="keyless", number=950, disk=16 * MIB, memory=32 * MIB, bridge="none")
+    lab.run("ln", "-sT", "gantry-credentials", "/run/gantry-credentials")
+    task = done("a VM starts while the Ceph keys cannot be read", rpc, "guest.start", guest="keyless")
+    holds("with a warning", "Ceph client keys", task.get("result"))
+    lab.run("rm", "/run/gantry-credentials")
+    rpc.task("guest.stop", guest="keyless")
+    rpc.task("guest.delete", guest="keyless", confirm="keyless", all_disks=True)
+
+
 def test(lab):
     prepare(lab)
     rpc, other = lab.rpc(), lab.rpc("node2")
+    unreadable_keys(lab, rpc)
     for storage in KINDS:
         life(lab, rpc, other, storage)
         guest(lab, rpc, storage)
