@@ -269,9 +269,13 @@ GPtrArray *guest_find_missing_resources_cached(const GuestSettings *settings,
     return search.lacks;
 }
 
-static gboolean has_custom_libvirt_hook(void)
+/* An unreadable directory may hold a hook, so no resource is certain to be missing. */
+static gboolean may_have_custom_libvirt_hook(void)
 {
     g_autoptr(GPtrArray) names = directory_list("/etc/libvirt/hooks/qemu.d", NULL);
+    if (!names)
+        return TRUE;
+
     PTR_EACH (const char, name, names)
         if (!g_str_equal(name, "gantry"))
             return TRUE;
@@ -282,6 +286,6 @@ gboolean guest_has_start_hook(const GuestSpec *spec)
 {
     return spec->hookscript ||
            (spec->kind == GUEST_KIND_VM
-                ? has_custom_libvirt_hook()
+                ? may_have_custom_libvirt_hook()
                 : spec->definition && strstr(spec->definition, "lxc.hook.pre-"));
 }
