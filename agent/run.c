@@ -22,6 +22,7 @@
 #include "agent/guest/inventory/guests.h"
 #include "agent/guest/inventory/mappings.h"
 #include "agent/guest/inventory/missing.h"
+#include "agent/guest/inventory/renames.h"
 #include "agent/guest/lifecycle/boot.h"
 #include "agent/ha/manager/manager.h"
 #include "agent/history/history.h"
@@ -201,6 +202,7 @@ static void start_listening_for_clients(AgentProcess *run)
         return;
 
     g_clear_handle_id(&run->startup_timer, g_source_remove);
+    guest_renames_recover(run->agent.guests);
     guest_table_start_observers(run->agent.guests);
 
     g_autoptr(GError) error = NULL;

@@ -20,6 +20,7 @@ agent_sources += files(
   'inventory/query.c',
   'inventory/references.c',
   'inventory/remote.c',
+  'inventory/renames.c',
   'inventory/reports.c',
   'inventory/settings.c',
   'inventory/standalone.c',

@@ -106,6 +106,27 @@ def renamed_with_snapshot(lab, rpc):
     same("but with today's host name", "outer", lab.run("cat", "/var/lib/lxc/outer/rootfs/etc/hostname"))
 
 
+def renamed_without_quorum(lab, rpc):
+    def listed(method):
+        return {one["name"]: (one["id"], one["tags"]) for one in rpc.call(method)["guests"]
+                if one["name"] in ("live", "staged", "aside", "retired")}
+    live, staged = container(rpc, "live"), container(rpc, "staged")
+    rpc.call("guest.set", guest=live, tags=["blue"])
+    rpc.call("guest.set", guest=staged, tags=["green"])
+
+    lab("fault", "partition", "node2")
+    lib.until(lambda: not rpc.call("cluster.status")["quorate"], "the quorum is lost")
+    for guest, name in ((live, "aside"), (live, "retired"), (staged, "live")):
+        done(f"{guest} is renamed to {name} without quorum", rpc, "guest.rename", guest=guest, name=name)
+        lib.until(lambda: rpc.guest(name), "it has the new name")
+
+    rpc = lab.agent_restart()
+    expected = {"retired": (live, ["blue"]), "live": (staged, ["green"])}
+    becomes("both keep number and tags through a restart", expected, lambda: listed("guest.list"))
+    lab("fault", "heal", "node2")
+    becomes("and the store learns their names", expected, lambda: listed("cluster.guests"))
+
+
 def sizes(lab, rpc):
     lab.sh("mkdir -m 755 /srv/fast /srv/tiny; truncate -s 400M /srv/local/btrfs.img; "
            "mkfs.btrfs -q /srv/local/btrfs.img; mount -o loop /srv/local/btrfs.img /srv/fast;"
@@ -180,6 +201,7 @@ def test(lab):
     never_mounted(lab, rpc)
     renamed_with_snapshot(lab, rpc)
     imported(lab)
+    renamed_without_quorum(lab, rpc)
 
 
 lib.run(test, nodes=2)

@@ -1,0 +1,10 @@
+/* inventory/renames - recovers renames of containers that never reached the store.
+ *
+ * A rename changes a container's path, by which its number is found. While the store is not
+ * writable, only the task's record keeps the new path across a restart of the agent. */
+#pragma once
+
+#include "agent/guest/inventory/guests.h"
+
+/* Call after the tasks are loaded, and before the drivers report any guest. */
+void guest_renames_recover(GuestTable *table);
