@@ -129,6 +129,8 @@ static void load_guest_number_assignment(GuestDocuments *documents, int number,
 
     /* This is the agent's own claim from before it knew the guest's real number. */
     if (known && known->withdrawn == number && !guest_vmid_claim_find(documents, number)) {
+        g_message("removing the duplicate record %d of guest %s, which has the number %d",
+                  number, native, known->number);
         guest_documents_remove(documents, number);
         return;
     }
