@@ -255,6 +255,9 @@ def live_nics(lab, rpc):
     reaches("a NIC that is added while it runs works, behind its firewall", red, "192.0.2.7", "open", "dropped")
     same("with its bridge's MTU", "1400", inside(lab, "box", "cat /sys/class/net/eth1/mtu"))
     lib.becomes("its address is listed", True, lambda: "192.0.2.7" in rpc.call("guest.show", guest="box")["addresses"])
+    lab.sh("LXC_TARGET=stop LXC_CONFIG_FILE=/var/lib/lxc/box/config gantryd guest-hook unplug ct")
+    same("a late hook of the previous stop leaves the NICs and their record", (["eth0", "eth1", "lo"], []),
+         (links(), rpc.call("guest.pending", guest="box")["pending"]))
     said = lab.sh("pct set $1 -net1 name=lan,bridge=blue,ip=192.0.2.8/24,firewall=0 2>&1", number)
     same("pct renames it, without a warning", ("", ["eth0", "lan", "lo"]), (said, links()))
     reaches("on another bridge, with another address and no firewall", blue, "192.0.2.8", "open", "open")

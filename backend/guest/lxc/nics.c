@@ -13,7 +13,8 @@
 #include <net/if.h>
 #include <unistd.h>
 
-#define RECORDS "/run/gantry-nics"
+#define RECORDS   "/run/gantry-nics"
+#define PORT_NAME "veth%dn%d" /* of a hotplugged NIC: init's PID and the index */
 
 /* ---- the record ---- */
 
@@ -230,7 +231,7 @@ static gboolean plug_or_change_nic(const Transition *change, int index, GError *
         return TRUE;
 
     g_autofree char *port =
-        now ? g_strdup(now->tap) : g_strdup_printf("veth%dn%d", (int)change->init, index);
+        now ? g_strdup(now->tap) : g_strdup_printf(PORT_NAME, (int)change->init, index);
     GuestNicSpec next = *wanted;
     next.tap = port;
     next.ifname = next.ifname || !now ? next.ifname : now->ifname;
@@ -393,13 +394,28 @@ static gboolean reapply_nic_changes(HotplugRecord *record, const GuestSpec *spec
     return save_hotplugged_nics(record, init, error);
 }
 
+/* Cleans up after a run whose post-stop hook has not come yet. Only the ports named after its
+ * init are deleted: a name from lxc.net.N.veth.pair belongs to the new run by now. */
+static void discard_record_of_earlier_run(const char *native)
+{
+    g_auto(HotplugRecord) record = hotplug_record_load(native, 0, OF_ANY);
+    const int init = (int)g_ascii_strtoll(record_file(record.json).init, NULL, 10);
+    for (const GuestNicSpec *nic = record.live->nics; nic; nic = nic->next) {
+        g_autofree char *port = g_strdup_printf(PORT_NAME, init, (int)nic->index);
+        if (g_strcmp0(nic->tap, port) == 0)
+            (void)lxc_ports_unplug_veth(nic, NULL);
+    }
+
+    (void)unlink(record.path);
+}
+
 gboolean lxc_nics_handle_start(const char *native, const GuestSpec *spec, pid_t init,
                                GError **error)
 {
     g_auto(HotplugRecord) record = hotplug_record_load(native, init, OF_MONITOR);
     remove_placeholder_bridges(&record);
     if (!record.changed)
-        (void)unlink(record.path);
+        discard_record_of_earlier_run(native);
     return (!record.changed || reapply_nic_changes(&record, spec, init, error)) &&
            lxc_ports_apply_rate_and_link(spec, init, error);
 }
@@ -408,6 +424,15 @@ void lxc_nics_handle_stop(const char *native, gboolean reboots)
 {
     g_auto(HotplugRecord) record = hotplug_record_load(native, 0, OF_ANY);
     g_autoptr(json_t) placeholders = json_array();
+
+    /* LXC runs this hook after the container counts as stopped. If it has been started again,
+     * the record and the ports' names may be those of the new run. */
+    if (!reboots && lxc_monitor_is_listening(native))
+        return;
+
+    /* Do this before the slow steps, during which a new run may write its record. */
+    if (!reboots || !record.json)
+        (void)unlink(record.path);
     remove_placeholder_bridges(&record);
 
     /* Delete the hotplugged ports too; LXC deletes only its own. They would last as long as the
@@ -416,10 +441,8 @@ void lxc_nics_handle_stop(const char *native, gboolean reboots)
     for (const GuestNicSpec *nic = record.live->nics; nic; nic = nic->next)
         (void)lxc_ports_unplug_veth(nic, NULL);
 
-    if (!reboots || !record.json) {
-        (void)unlink(record.path);
+    if (!reboots || !record.json)
         return;
-    }
 
     /* Create placeholders for deleted bridges: LXC's monitor still uses the old NICs, and would
      * fail to boot the container. */
