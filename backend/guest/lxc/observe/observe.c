@@ -69,7 +69,7 @@ static gboolean on_tick(gpointer data)
 
     gboolean idle = g_hash_table_size(observer->containers) == 0;
     PTR_EACH (LxcPath, path, observer->paths) {
-        if (slow && path->known && !path->exists && !path->busy)
+        if (slow && path->retry && !path->busy)
             lxc_path_scan_for_containers(path);
         idle = idle && !path->busy;
     }

@@ -6,6 +6,7 @@
 #include "backend/wire/message.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <string.h>
 #include <sys/inotify.h>
@@ -33,6 +34,12 @@ static LxcPath *find_lxc_path(GuestObserver *observer, const char *path, gsize l
 
 static char *describe_missing_paths(const GuestObserver *observer)
 {
+    PTR_EACH (const LxcPath, path, observer->paths)
+        if (path->problem)
+            return g_strdup_printf(
+                "cannot read the container path %s: %s; check its file system", path->path,
+                g_strerror(path->problem));
+
     GString *text = g_string_new(NULL);
     PTR_EACH (const LxcPath, path, observer->paths)
         text_append_item(text, ", ", "%s", path->path);
@@ -103,13 +110,15 @@ typedef struct {
 
 typedef struct {
     char name[NAME_MAX + 1];
-    int watch;          /* inotify watch of its directory, or -1 */
-    gboolean container; /* the directory has a config file */
+    int watch;           /* inotify watch of its directory, or -1 */
+    gboolean container;  /* the directory has a config file */
+    gboolean unreadable; /* it is not known whether it has one */
 } ScanEntry;
 
 typedef struct {
     gboolean exists; /* the path itself exists */
     int watch;       /* inotify watch of the path, or -1 */
+    int problem;     /* the errno that cut the listing short, or 0 */
     GArray *entries; /* of ScanEntry */
 } Scan;
 
@@ -127,10 +136,15 @@ static void lxc_path_scan_free(gpointer scan)
     g_free(scan);
 }
 
+static gboolean is_errno_of_missing_file(int problem)
+{
+    return problem == ENOENT || problem == ENOTDIR;
+}
+
 static void watch_and_record_subdirectory(Scan *scan, const ScanRequest *request,
                                           const char *name, int base)
 {
-    ScanEntry entry;
+    ScanEntry entry = {0};
     struct stat status;
     g_autofree char *directory = g_build_filename(request->path, name, NULL);
     g_autofree char *config = g_build_filename(name, "config", NULL);
@@ -138,9 +152,12 @@ static void watch_and_record_subdirectory(Scan *scan, const ScanRequest *request
 
     entry.watch = inotify_add_watch(request->notify, directory,
                                     IN_CLOSE_WRITE | IN_MOVE | IN_DELETE | IN_ONLYDIR);
-    entry.container =
-        fstatat(base, config, &status, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(status.st_mode);
-    if (entry.watch >= 0 || entry.container)
+    if (fstatat(base, config, &status, AT_SYMLINK_NOFOLLOW) == 0)
+        entry.container = S_ISREG(status.st_mode);
+    else
+        entry.unreadable = !is_errno_of_missing_file(errno);
+
+    if (entry.watch >= 0 || entry.container || entry.unreadable)
         g_array_append_val(scan->entries, entry);
 }
 
@@ -156,14 +173,23 @@ static gpointer scan_and_watch_path(gconstpointer input)
                                         IN_MOVE_SELF | IN_ONLYDIR);
 
     DIR *listing = opendir(request->path);
-    if (!listing)
+    if (!listing) {
+        scan->problem = is_errno_of_missing_file(errno) ? 0 : errno;
         return scan;
+    }
 
     scan->exists = TRUE;
-    const struct dirent *entry;
-    while (scan->entries->len < SCAN_LIMIT && (entry = readdir(listing)))
+    while (scan->entries->len < SCAN_LIMIT) {
+        errno = 0;
+        const struct dirent *entry = readdir(listing);
+        if (!entry) {
+            scan->problem = errno;
+            break;
+        }
+
         if (entry->d_type != DT_REG && lxc_name_valid(entry->d_name))
             watch_and_record_subdirectory(scan, request, entry->d_name, dirfd(listing));
+    }
     closedir(listing);
     return scan;
 }
@@ -214,6 +240,8 @@ static void on_scan_done(gpointer input, gpointer result, gpointer user)
     path->busy = path->late = FALSE;
     path->known = TRUE;
     path->exists = found->exists;
+    path->problem = found->problem;
+    path->retry = !found->exists || found->problem;
     if (found->watch >= 0)
         g_hash_table_insert(observer->watches, GINT_TO_POINTER(found->watch),
                             g_strdup(path->path));
@@ -226,9 +254,14 @@ static void on_scan_done(gpointer input, gpointer result, gpointer user)
         if (entry->container) {
             g_hash_table_add(present, entry->name);
             start_watching_container(path, entry->name);
+        } else if (entry->unreadable) {
+            g_hash_table_add(present, entry->name);
+            path->retry = TRUE;
         }
     }
-    remove_vanished_containers(path, present);
+
+    if (!found->problem)
+        remove_vanished_containers(path, present);
     lxc_path_scan_free(found);
 
     report_health(observer);

@@ -25,6 +25,8 @@ typedef struct {
     gboolean late;     /* the running directory scan is past its deadline */
     gboolean known;    /* a scan has completed at least once */
     gboolean exists;   /* the directory exists; valid if `known` */
+    int problem;       /* the errno with which the last scan failed to list it, or 0 */
+    gboolean retry;    /* the last scan found no directory, or could not read all of it */
     GHashTable *looks; /* unknown containers to refresh once the next scan has found them */
 } LxcPath;
 
