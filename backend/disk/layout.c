@@ -19,6 +19,7 @@
 #include "backend/wire/remedy.h"
 
 #include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -48,6 +49,13 @@ static gboolean is_any_disk_in_new_pool(const DiskLayout *layout)
 static char *disk_layout_mount_point(const DiskLayout *layout)
 {
     return g_build_filename(DISK_MOUNTS, layout->name, NULL);
+}
+
+/* Returns the mount point as the kernel and lsblk name it: /mnt may be a symbolic link. */
+static char *resolve_mount_point(const DiskLayout *layout)
+{
+    g_autofree char *above = realpath(DISK_MOUNTS, NULL);
+    return g_build_filename(above ? above : DISK_MOUNTS, layout->name, NULL);
 }
 
 static gboolean is_mount_point(const char *mount_point)
@@ -181,10 +189,11 @@ static gboolean run_retrying_busy(const char *const *argv, GError **error)
 static gboolean unmount_and_remove_fstab_entry(const DiskLayout *layout, GError **error)
 {
     g_autofree char *mount_point = disk_layout_mount_point(layout);
+    g_autofree char *resolved = resolve_mount_point(layout);
     const DiskItem disk = disk_item(json_array_get(layout->disks, 0));
     const char *argv[] = {"umount", mount_point, NULL};
 
-    if (g_str_equal(disk.uuid, layout->uuid) && g_str_equal(disk.mountpoint, mount_point) &&
+    if (g_str_equal(disk.uuid, layout->uuid) && g_str_equal(disk.mountpoint, resolved) &&
         !run_retrying_busy(argv, error))
         return FALSE;
     if (!disk_fstab_remove(DISK_FSTAB, layout->uuid, mount_point, error))
@@ -233,9 +242,11 @@ static gboolean fail_not_empty(const DiskLayout *layout, const char *what, GErro
 }
 
 /* Also checks mounts and fstab: a directory walk sees neither other subvolumes nor files hidden
- * by a mount, and an fstab line without its file system stops the next boot. */
+ * by a mount, and an fstab line without its file system stops the next boot. resolved is
+ * mount_point without symbolic links; fstab may use either. */
 static gboolean check_filesystem_unused(const DiskLayout *layout, const char *uuid,
-                                        const char *mount_point, GError **error)
+                                        const char *mount_point, const char *resolved,
+                                        GError **error)
 {
     g_autofree char *fstab = disk_fstab_read(DISK_FSTAB, error);
     if (!fstab)
@@ -244,8 +255,11 @@ static gboolean check_filesystem_unused(const DiskLayout *layout, const char *uu
     if (!mounts)
         return FALSE;
 
-    g_autofree char *problem = disk_mount_find_problem(mounts, mount_point);
+    g_autofree char *problem = disk_mount_find_problem(mounts, resolved);
     g_autofree char *user = disk_fstab_find_dependent_mount(fstab, uuid, mount_point);
+    if (!user && !g_str_equal(resolved, mount_point))
+        user = disk_fstab_find_dependent_mount(fstab, NULL, resolved);
+
     if (problem)
         return wire_fail(error, WIRE_ERROR_STATE, "%s %s, so it is not removed: see 'findmnt'",
                          mount_point, problem);
@@ -264,7 +278,8 @@ static gboolean check_filesystem_unused(const DiskLayout *layout, const char *uu
 static gboolean dir_check_empty(const DiskLayout *layout, GError **error)
 {
     g_autofree char *mount_point = disk_layout_mount_point(layout);
-    return check_filesystem_unused(layout, layout->uuid, mount_point, error);
+    g_autofree char *resolved = resolve_mount_point(layout);
+    return check_filesystem_unused(layout, layout->uuid, mount_point, resolved, error);
 }
 
 /* ---- LVM ---- */
@@ -484,7 +499,8 @@ static gboolean zfs_check_empty(const DiskLayout *layout, GError **error)
         return wire_fail(error, WIRE_ERROR_STATE,
                          "%s is not mounted at /%s: if nobody needs it, run 'zpool destroy %s'",
                          layout->name, layout->name, layout->name);
-    return check_filesystem_unused(layout, NULL, strchr(mount, '/'), error);
+    const char *mount_point = strchr(mount, '/');
+    return check_filesystem_unused(layout, NULL, mount_point, mount_point, error);
 }
 
 /* ---- all kinds ---- */
@@ -619,7 +635,7 @@ json_t *disk_layout_find_member_disks(const DiskLayout *layout, const json_t *su
     const DiskListResult all = disk_list_result(survey);
     const char *problem = kind ? wire_get_string(all.unknown, kind, NULL) : NULL;
     const json_t *members = disk_pool_item(find_pool(layout, all.pools)).disks.items;
-    g_autofree char *mount_point = disk_layout_mount_point(layout);
+    g_autofree char *mount_point = kind ? NULL : resolve_mount_point(layout);
     g_autoptr(json_t) rows = json_array();
 
     if (problem)
