@@ -81,14 +81,22 @@ static NodeMount *node_mount_new(const Mount *mount)
 GPtrArray *node_mounts_filter_for_report(const GPtrArray *mounts)
 {
     GPtrArray *selected = g_ptr_array_new_with_free_func((GDestroyNotify)node_mount_free);
-    g_autoptr(GHashTable) best = g_hash_table_new(g_str_hash, g_str_equal); /* by device */
+    g_autoptr(GHashTable) best = g_hash_table_new(g_str_hash, g_str_equal);    /* by device */
+    g_autoptr(GHashTable) topmost = g_hash_table_new(g_str_hash, g_str_equal); /* by path */
+
+    PTR_EACH (Mount, mount, mounts)
+        if (!node_mounts_omit_type(mount->type))
+            g_hash_table_insert(topmost, mount->path, mount);
 
     PTR_EACH (Mount, mount, mounts) {
+        if (g_hash_table_lookup(topmost, mount->path) != mount)
+            continue;
+
         const Mount *other = g_hash_table_lookup(best, mount->device);
         /* Skip container volumes: they are mounted on the node only briefly and have their own
          * alarm. */
         if (!g_str_has_prefix(mount->path, FILESYSTEM_MOUNTS "/") &&
-            !node_mounts_omit_type(mount->type) && (!other || is_preferred_mount(mount, other)))
+            (!other || is_preferred_mount(mount, other)))
             g_hash_table_insert(best, mount->device, mount);
     }
 

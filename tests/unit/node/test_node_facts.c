@@ -61,6 +61,22 @@ static void test_mounts(void)
     g_assert_true(ssh->read_only); /* the file system is, though the mount is not */
 }
 
+static void test_mounts_covered(void)
+{
+    static const char text[] = "2 1 8:16 / /a rw - ext4 /dev/sdb rw\n"
+                               "3 1 8:16 / /elsewhere rw - ext4 /dev/sdb rw\n"
+                               "4 2 8:32 / /a rw - ext4 /dev/sdc rw\n"
+                               "5 4 8:48 / /a rw - xfs /dev/sdd rw\n";
+
+    g_autoptr(GPtrArray) all = mounts_parse(text), mounts = node_mounts_filter_for_report(all);
+    g_assert_cmpuint(mounts->len, ==, 2);
+
+    const NodeMount *covered = mounts->pdata[0], *topmost = mounts->pdata[1];
+    g_assert_cmpstr(covered->path, ==, "/elsewhere");
+    g_assert_cmpstr(topmost->path, ==, "/a");
+    g_assert_cmpstr(topmost->source, ==, "/dev/sdd");
+}
+
 static void test_zfs_cache(void)
 {
     g_assert_cmpuint(
@@ -265,6 +281,7 @@ int main(int argc, char **argv)
     g_test_init(&argc, &argv, NULL);
     g_test_add_func("/facts/processors", test_processors);
     g_test_add_func("/facts/mounts", test_mounts);
+    g_test_add_func("/facts/mounts-covered", test_mounts_covered);
     g_test_add_func("/facts/mounts-here", test_mounts_here);
     g_test_add_func("/facts/zfs-cache", test_zfs_cache);
     g_test_add_func("/facts/here", test_facts_here);
