@@ -136,6 +136,23 @@ static gboolean check_directory_read(const Walk *walk, const char *prefix, int p
                      g_strerror(problem));
 }
 
+/* Only a failing disk or server fails the listing. Otherwise the entry has vanished or is
+ * foreign, such as another user's FUSE mount. */
+static gboolean check_entry_read(const Walk *walk, const char *prefix, const char *name,
+                                 int problem, GError **error)
+{
+    switch (problem) {
+    case EIO:
+    case EUCLEAN:
+    case EBADMSG:
+    case ETIMEDOUT:
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "can't read %s/%s%s: %s", walk->path,
+                         prefix, name, g_strerror(problem));
+    default:
+        return TRUE;
+    }
+}
+
 /* Takes ownership of descriptor, which may be -1 with errno set. */
 static gboolean walk_directory(Walk *walk, int descriptor, const char *prefix, int depth,
                                GError **error)
@@ -161,11 +178,12 @@ static gboolean walk_directory(Walk *walk, int descriptor, const char *prefix, i
             continue;
 
         walk->listing.more = ++walk->entries > ENTRIES_MAX;
-        if (walk->listing.more ||
-            fstatat(descriptor, name, &status, AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT) < 0)
-            continue;
+        if (walk->listing.more)
+            break;
 
-        if (S_ISREG(status.st_mode)) {
+        if (fstatat(descriptor, name, &status, AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT) < 0) {
+            ok = check_entry_read(walk, prefix, name, errno, error);
+        } else if (S_ISREG(status.st_mode)) {
             add_file_as_volume(walk, descriptor, name, prefix);
         } else if (S_ISDIR(status.st_mode) && depth < STORAGE_DEPTH_MAX &&
                    status.st_dev == walk->device) {
