@@ -73,8 +73,13 @@ static gboolean check_nfs_export_usable(const StorageConfig *storage, GError **e
     g_autofree char *path = storage_files_root_path(storage);
     if (access(path, W_OK) == 0 || errno != EACCES)
         return TRUE;
+    if (access(path, R_OK) < 0 && errno == EACCES)
+        return fail_root_squash(storage, "nothing can be written", error);
 
-    g_autoptr(GPtrArray) names = directory_list(path, NULL);
+    g_autoptr(GPtrArray) names = directory_list(path, error);
+    if (!names)
+        return wire_fail_prefix(error, "storage %s: ", storage->name);
+
     PTR_EACH (const char, name, names)
         if (!g_str_equal(name, "lost+found"))
             return TRUE;
