@@ -3,6 +3,7 @@
  * turn. */
 #include "agent/proxmox/routes/upid.h"
 #include "agent/proxmox/tools/tool.h"
+#include "backend/base/directory.h"
 #include "backend/base/io.h"
 
 #include <errno.h>
@@ -269,15 +270,18 @@ static int prune_archives(const Dump *dump, const char *fresh)
     const char *name = strrchr(fresh, '/') + 1;
     g_auto(GStrv) parts = g_strsplit(name, "-", 4); /* "vzdump", guest type, VMID, time */
     g_autoptr(GPtrArray) older = g_ptr_array_new_with_free_func(g_free);
-    g_autoptr(GDir) directory =
-        g_strv_length(parts) == 4 ? g_dir_open(dump->directory, 0, NULL) : NULL;
-    if (!directory)
+    if (g_strv_length(parts) != 4)
         return tool_fail_printf("%s cannot be pruned", dump->directory);
+
+    g_autoptr(GError) error = NULL;
+    g_autoptr(GPtrArray) names = directory_list(dump->directory, &error);
+    if (!names)
+        return tool_fail_printf("%s cannot be pruned: %s", dump->directory, error->message);
 
     g_autofree char *pattern = g_strdup_printf(
         "^vzdump-%s-%s-\\d{4}(_\\d\\d){2}-\\d\\d(_\\d\\d){2}\\.(vma|tar)(\\.(zst|gz|lzo))?\\z",
         parts[1], parts[2]);
-    for (const char *each; (each = g_dir_read_name(directory));) {
+    PTR_EACH (const char, each, names) {
         g_autofree char *mark = g_strconcat(dump->directory, "/", each, ".protected", NULL);
         if (g_regex_match_simple(pattern, each, G_REGEX_RAW, 0) && strcmp(each, name) < 0 &&
             !g_file_test(mark, G_FILE_TEST_EXISTS))
