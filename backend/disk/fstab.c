@@ -6,7 +6,7 @@
 #include "backend/base/program.h"
 #include "backend/disk/devices.h"
 
-#include <fcntl.h>
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -192,19 +192,36 @@ char *disk_mount_find_problem(const GPtrArray *mounts, const char *place)
     return NULL;
 }
 
+static gboolean fail_to_write_fstab(const char *path, GError **error)
+{
+    return wire_fail_errno(error, WIRE_ERROR_STORAGE, "%s can't be written", path);
+}
+
 static gboolean replace_fstab(const char *path, const char *text, GError **error)
 {
     g_autofree char *real = realpath(path, NULL);
-    g_autofree char *above = g_path_get_dirname(real ? real : path);
-    g_autofree char *name = g_path_get_basename(real ? real : path);
-    g_auto(Descriptor) directory = open(above, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const char *file = real ? real : path;
+    g_autofree char *above = g_path_get_dirname(file);
+
+    /* Mount options may hold passwords, so a private file stays private. */
+    struct stat status;
+    mode_t mode = 0644;
+    if (stat(file, &status) == 0)
+        mode = status.st_mode & 0777;
+    else if (errno != ENOENT)
+        return fail_to_write_fstab(path, error);
 
     mode_t mask = program_reset_umask();
-    const gboolean written =
-        directory >= 0 && io_replace_file(directory, name, text, strlen(text), 0644, TRUE);
+    const gboolean written = io_replace_path(file, text, -1, mode, NULL);
     (void)umask(mask);
     if (!written)
-        return wire_fail_errno(error, WIRE_ERROR_STORAGE, "%s can't be written", path);
+        return fail_to_write_fstab(path, error);
+
+    if (chmod(file, mode) < 0)
+        return fail_to_write_fstab(path, error);
+    /* io_replace_path() ignores a failure to sync the directory. */
+    if (!io_sync_path(above))
+        return fail_to_write_fstab(path, error);
     return TRUE;
 }
 

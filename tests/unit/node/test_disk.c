@@ -558,6 +558,8 @@ static void test_fstab(void)
     g_autofree char *path = g_build_filename(directory, "fstab", NULL);
     GStatBuf status;
     put(directory, "fstab", own);
+    g_assert_no_errno(g_chmod(path, 0644));
+    put(directory, "fstab.new", "# draft");
 
     g_assert_true(disk_fstab_has_mount_point(own, "/a b"));
     g_assert_false(disk_fstab_has_mount_point(own, "/mnt/x"));
@@ -578,6 +580,15 @@ static void test_fstab(void)
     g_assert_true(disk_fstab_remove(path, "1", "/mnt/x", NULL));
     g_autofree char *other = disk_fstab_read(path, NULL);
     g_assert_cmpstr(other, ==, "UUID=1 /srv/other btrfs subvol=a 0 0\n");
+
+    g_assert_no_errno(g_chmod(path, 0600));
+    g_assert_true(disk_fstab_add(path, "1", "/mnt/x", "xfs", NULL));
+    g_assert_no_errno(g_stat(path, &status));
+    g_assert_cmpint(status.st_mode & 0777, ==, 0600);
+
+    g_autofree char *draft_path = g_strconcat(path, ".new", NULL);
+    g_autofree char *draft = disk_fstab_read(draft_path, NULL);
+    g_assert_cmpstr(draft, ==, "# draft");
 
     g_assert_true(dir_tree_remove(directory, NULL));
 }
