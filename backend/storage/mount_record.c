@@ -50,8 +50,13 @@ static char *find_mount_point(const char *path)
  * through it: looking at any other mount point could hang on a dead server. */
 static char *resolve_fstab_mount_point(const FstabEntry *entry, const char *path)
 {
-    g_autofree char *point = g_build_filename(entry->path, "/", NULL);
-    g_autofree char *directory = g_build_filename(path, "/", NULL);
+    if (*entry->path != '/')
+        return g_strdup(entry->path); /* "none" or "swap" */
+
+    g_autofree char *target = g_canonicalize_filename(entry->path, "/");
+    g_autofree char *clean_path = g_canonicalize_filename(path, "/");
+    g_autofree char *point = g_build_filename("/", target, "/", NULL);
+    g_autofree char *directory = g_build_filename("/", clean_path, "/", NULL);
     if (!g_str_has_prefix(directory, point))
         return g_steal_pointer(&point);
 
