@@ -14,15 +14,35 @@
 /* With nofail alone, guests would start before their disks are mounted. */
 #define OPTIONS "defaults,nofail,x-systemd.before=local-fs.target,x-systemd.device-timeout=30s"
 
-char *disk_fstab_read(const char *path, GError **error)
+static char *read_table(const char *path, gsize *length, GError **error)
 {
     g_autoptr(GError) failure = NULL;
     char *text = NULL;
-    if (g_file_get_contents(path, &text, NULL, &failure))
+    if (g_file_get_contents(path, &text, length, &failure))
         return text;
     if (g_error_matches(failure, G_FILE_ERROR, G_FILE_ERROR_NOENT))
         return g_strdup("");
     return wire_fail_null(error, WIRE_ERROR_STORAGE, "%s", failure->message);
+}
+
+char *disk_fstab_read(const char *path, GError **error)
+{
+    return read_table(path, NULL, error);
+}
+
+static char *read_fstab_to_rewrite(const char *path, GError **error)
+{
+    gsize length = 0;
+    g_autofree char *text = read_table(path, &length, error);
+    if (!text)
+        return NULL;
+
+    if (strlen(text) != length)
+        return wire_fail_null(
+            error, WIRE_ERROR_STORAGE,
+            "cannot change %s: it has a NUL byte at offset %zu; remove that byte", path,
+            strlen(text));
+    return g_steal_pointer(&text);
 }
 
 /* Turns LABEL='a' into LABEL=a in place, as mount(8) reads it. LABEL=Bob's stays as it is. */
@@ -228,7 +248,7 @@ static gboolean replace_fstab(const char *path, const char *text, GError **error
 gboolean disk_fstab_add(const char *path, const char *uuid, const char *place, const char *type,
                         GError **error)
 {
-    g_autofree char *before = disk_fstab_read(path, error);
+    g_autofree char *before = read_fstab_to_rewrite(path, error);
     if (!before)
         return FALSE;
     g_autofree char *after = g_strdup_printf(
@@ -240,7 +260,7 @@ gboolean disk_fstab_add(const char *path, const char *uuid, const char *place, c
 gboolean disk_fstab_remove(const char *path, const char *uuid, const char *place,
                            GError **error)
 {
-    g_autofree char *before = disk_fstab_read(path, error);
+    g_autofree char *before = read_fstab_to_rewrite(path, error);
     g_autoptr(GString) after = g_string_new(NULL);
     if (!before)
         return FALSE;

@@ -590,6 +590,13 @@ static void test_fstab(void)
     g_autofree char *draft = disk_fstab_read(draft_path, NULL);
     g_assert_cmpstr(draft, ==, "# draft");
 
+    static const char damaged[] = "UUID=1 /mnt/x xfs\n\0\nUUID=2 /home xfs\n";
+    g_assert_true(g_file_set_contents(path, damaged, sizeof damaged - 1, NULL));
+    g_assert_false(disk_fstab_add(path, "3", "/mnt/y", "xfs", NULL));
+    g_assert_false(disk_fstab_remove(path, "1", "/mnt/x", NULL));
+    g_assert_no_errno(g_stat(path, &status));
+    g_assert_cmpint(status.st_size, ==, sizeof damaged - 1);
+
     g_assert_true(dir_tree_remove(directory, NULL));
 }
 
