@@ -53,7 +53,10 @@ ln -sf /bin/true usr/bin/py3compile  # most of the time that Python's packages t
 sed -i 's/^update_initramfs=.*/update_initramfs=no/' etc/initramfs-tools/update-initramfs.conf
 mkdir -p etc/systemd/system-generators
 for path in usr/lib/systemd/system-generators/*; do  # each reload of systemd runs them all
-    [ "${path##*/}" = systemd-fstab-generator ] || ln -sf /dev/null "etc/systemd/system-generators/${path##*/}"
+    case $path in
+    *-fstab-generator | *-debug-generator) ;;  # the second applies systemd.mask
+    *) ln -sf /dev/null "etc/systemd/system-generators/${path##*/}" ;;
+    esac
 done"""
 # The guest is a boot sector. At 0x600 it keeps a number that differs at each start, at 0x604 the seconds of the real
 # time clock that it has seen.
