@@ -116,7 +116,7 @@ def storage_away(lab, rpc):
         return [line for line in lab.run("qm", "config", "803").splitlines() if line.startswith("unused")]
 
     def is_listed():
-        return ("unused0", "away:images/vm-803-disk-0.qcow2") in disks(rpc, "vm/803")
+        return ("unused0", "away:images/803/vm-803-disk-0.qcow2") in disks(rpc, "vm/803")
     lab.run("mkdir", "-p", "/srv/local/away")
     rpc.call("storage.add", storage="away", kind="dir", path="/srv/local/away")
     lab.sh("qm create 803 --memory 96 --scsi0 away:0.01 && qm set 803 --delete scsi0")
