@@ -1,6 +1,7 @@
 #include "backend/storage/image/server.h"
 
 #include "backend/base/error.h"
+#include "backend/base/io.h"
 #include "backend/base/subprocess.h"
 #include "backend/storage/block/disk_io.h"
 #include "backend/storage/credentials.h"
@@ -85,15 +86,34 @@ static char *build_image_options(const VolumeLocator *image, const char *format,
     return g_string_free(options, FALSE);
 }
 
-/* Bypasses the page cache, where writing a whole disk once would only evict the guests' files.
- * But QEMU can use direct I/O only if the file size is a multiple of the block size. */
-static const char *choose_qemu_cache_option(const VolumeLocator *image)
+static gboolean allows_direct_io(const VolumeLocator *image, const char *format)
 {
+    if (!image->path)
+        return FALSE;
+
+    g_auto(Descriptor) file = open(image->path, O_RDONLY | O_DIRECT | O_CLOEXEC);
+    if (file < 0)
+        return FALSE;
+
+    /* A new qcow2 file ends within a block, but QEMU may extend it. It may not extend a raw
+     * one. */
+    if (g_str_equal(format, "qcow2"))
+        return TRUE;
+
     struct stat status;
-    int file = image->path && stat(image->path, &status) == 0 && status.st_size % 4096 == 0
-                   ? open(image->path, O_RDONLY | O_DIRECT | O_CLOEXEC)
-                   : -1;
-    return file >= 0 && close(file) == 0 ? "--cache=none" : "--cache=writeback";
+    if (fstat(file, &status) < 0)
+        return FALSE;
+    return status.st_size % 4096 == 0;
+}
+
+static const char *choose_access_option(const VolumeLocator *image, const char *format,
+                                        Access mode)
+{
+    if (mode != ACCESS_WRITE)
+        return "--read-only";
+
+    /* Writing a whole disk through the page cache would only evict the guests' files. */
+    return allows_direct_io(image, format) ? "--cache=none" : "--cache=writeback";
 }
 
 static gboolean start_qemu_nbd(ImageNbdServer *server, const VolumeLocator *image,
@@ -117,13 +137,11 @@ static gboolean start_qemu_nbd(ImageNbdServer *server, const VolumeLocator *imag
         key ? g_strconcat("--object=secret,id=key,format=base64,file=", key, NULL) : NULL;
     g_autofree char *at =
         snapshot ? g_strconcat("--load-snapshot=snapshot.name=", snapshot, NULL) : NULL;
-    const gboolean read_only = mode != ACCESS_WRITE;
-    const char *argv[] = {
-        "qemu-nbd",           "--persistent",
-        "--shared=8",         "--socket",
-        server->socket,       read_only ? "--read-only" : choose_qemu_cache_option(image),
-        "--image-opts",       options,
-        secret ? secret : at, NULL};
+    const char *argv[] = {"qemu-nbd",           "--persistent",
+                          "--shared=8",         "--socket",
+                          server->socket,       choose_access_option(image, format, mode),
+                          "--image-opts",       options,
+                          secret ? secret : at, NULL};
 
     /* Tune malloc, or qemu-nbd allocates fresh memory from the kernel for each large
      * request. */

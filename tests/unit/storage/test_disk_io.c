@@ -6,6 +6,7 @@
 #include "backend/storage/throttle.h"
 #include "backend/wire/message.h"
 
+#include <sys/mman.h>
 #include <unistd.h>
 
 #define MIB (G_GUINT64_CONSTANT(1) << 20)
@@ -76,6 +77,46 @@ static void test_stale_blocks(VolumeLocator *disk, gconstpointer unused)
     g_assert_true(bytes_are_zero(bytes, sizeof bytes));
 }
 
+static guint64 cached_bytes(const char *path)
+{
+    g_autoptr(GMappedFile) file = g_mapped_file_new(path, FALSE, NULL);
+    g_assert_nonnull(file);
+
+    const size_t page = (size_t)getpagesize();
+    const size_t pages = g_mapped_file_get_length(file) / page;
+    g_autofree guint8 *resident = g_malloc0(pages);
+    g_assert_no_errno(mincore(g_mapped_file_get_contents(file), pages * page, resident));
+
+    guint64 cached = 0;
+    for (size_t i = 0; i < pages; i++)
+        if (resident[i] & 1)
+            cached += page;
+    return cached;
+}
+
+/* The raw file shows what this file system caches in spite of direct I/O. */
+static void test_new_qcow2_bypasses_cache(VolumeLocator *disk, gconstpointer unused)
+{
+    fill((DiskTarget){disk}, 0, 16 * MIB, 'r');
+    const guint64 unavoidable = cached_bytes(disk->path);
+
+    g_autofree char *quoted = g_shell_quote(disk->path);
+    g_autofree char *create = g_strdup_printf("qemu-img create -q -f qcow2 %s 4G", quoted);
+    int status = -1;
+    g_assert_true(g_spawn_command_line_sync(create, NULL, NULL, &status, NULL));
+    g_assert_cmpint(status, ==, 0);
+
+    disk->format = STORAGE_QCOW2;
+    fill((DiskTarget){disk}, 1, 16 * MIB, 'q');
+    g_assert_cmpuint(cached_bytes(disk->path), <, unavoidable + 4 * MIB);
+
+    g_auto(DiskReader) reader = {0};
+    guint8 bytes[512];
+    g_assert_true(disk_reader_open_volume(&reader, disk, NULL, NULL, NULL));
+    g_assert_true(disk_reader_read(&reader, 16 * MIB, bytes, sizeof bytes, NULL));
+    g_assert_cmpmem(bytes, 2, "q\0", 2);
+}
+
 static gboolean always(gpointer user)
 {
     return TRUE;
@@ -118,6 +159,8 @@ int main(int argc, char **argv)
 
     g_test_add("/disk/holes", VolumeLocator, NULL, set_up, test_holes, tear_down);
     g_test_add("/disk/stale-blocks", VolumeLocator, NULL, set_up, test_stale_blocks, tear_down);
+    g_test_add("/disk/new-qcow2-bypasses-cache", VolumeLocator, NULL, set_up,
+               test_new_qcow2_bypasses_cache, tear_down);
     g_test_add("/disk/copy", VolumeLocator, NULL, set_up, test_copy, tear_down);
     return g_test_run();
 }
