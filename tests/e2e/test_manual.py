@@ -85,7 +85,9 @@ SCENES = {
     "images": {"image put": f"rm -f {IMAGES}/template/iso/win11.iso"},
     "backup": {
         "storage add usb": "mkdir -p /mnt/usb /mnt/pve/nas/dump; vm web; ct box; store nas",
-        "backup test": "echo 'tty1::respawn:/bin/getty 38400 tty1' >$(gantry guest disks box --json | "
+        "guest exec box": "gantry guest start box; booted box; lxc-attach -n box -- rm /etc/hostname",
+        "backup test": "lxc-attach -n box -- grep -x box /etc/hostname; gantry guest stop box; "
+                       "echo 'tty1::respawn:/bin/getty 38400 tty1' >$(gantry guest disks box --json | "
                        "jq -r '.[0].where')/etc/inittab; gantry backup run box",
         "storage add old": "gantry backup export $(newest vm/100) /mnt/pve/nas/dump; "
                            "mv /mnt/pve/nas/dump/{*,vzdump-qemu-100-2026_12_17-20_00_00}.vma.zst; remove_guests",
