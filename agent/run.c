@@ -18,6 +18,7 @@
 #include "agent/disk/monitor.h"
 #include "agent/doctor/monitor.h"
 #include "agent/firewall/firewall.h"
+#include "agent/guest/change/configure.h"
 #include "agent/guest/health/monitor.h"
 #include "agent/guest/inventory/guests.h"
 #include "agent/guest/inventory/mappings.h"
@@ -202,7 +203,7 @@ static void start_listening_for_clients(AgentProcess *run)
         return;
 
     g_clear_handle_id(&run->startup_timer, g_source_remove);
-    guest_renames_recover(run->agent.guests);
+    guest_renames_recover(run->agent.guests, guest_change_get_new_native);
     guest_table_start_observers(run->agent.guests);
 
     g_autoptr(GError) error = NULL;

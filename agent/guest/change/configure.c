@@ -445,12 +445,9 @@ static gboolean check_guest_rename_allowed(TaskStart *start, GError **error)
 /* The guest keeps its number when a rename changes its native identifier. */
 static void record_pending_rename(Agent *agent, const TaskInfo *info)
 {
-    const GuestDriver *driver = guest_driver_for_guest_id(info->object);
-    const char *name = guest_rename_params(info->params).name;
-    if (task_info_has_ended(info) || !name || !driver->renamed_native_id)
-        return;
-    g_autofree char *native = driver->renamed_native_id(info->native, name);
-    guest_table_expect_rename(agent->guests, info->object, info->native, native);
+    g_autofree char *native = guest_change_get_new_native(info);
+    if (native && !task_info_has_ended(info))
+        guest_table_expect_rename(agent->guests, info->object, info->native, native);
 }
 
 static void on_guest_change_task_ended(Agent *agent, const TaskInfo *info)
@@ -649,3 +646,23 @@ const TaskKind guest_change_task_kinds[] = {
      .ended = on_guest_change_task_ended},
     {.method = NULL},
 };
+
+static gboolean may_rename(const char *method)
+{
+    for (const TaskKind *kind = guest_change_task_kinds; kind->method; kind++)
+        if (g_str_equal(kind->method, method))
+            return kind->changed == record_pending_rename;
+    return FALSE;
+}
+
+char *guest_change_get_new_native(const TaskInfo *task)
+{
+    if (!may_rename(task->method))
+        return NULL;
+
+    const GuestDriver *driver = guest_driver_for_guest_id(task->object);
+    const char *name = guest_rename_params(task->params).name;
+    if (!name || !driver || !driver->renamed_native_id)
+        return NULL;
+    return driver->renamed_native_id(task->native, name);
+}

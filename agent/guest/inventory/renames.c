@@ -4,23 +4,9 @@
 #include "agent/guest/inventory/guests_private.h"
 #include "agent/task/manager.h"
 #include "backend/base/each.h"
-#include "backend/base/text.h"
-#include "backend/wire/params/guest.h"
 
-/* Returns the path that the task was to move its container to (g_free), or NULL. */
-static char *get_new_path(const TaskInfo *task)
-{
-    if (!text_is_any(task->method, "guest.rename", "guest.configure", "guest.change"))
-        return NULL;
-
-    const GuestDriver *driver = guest_driver_for_guest_id(task->object);
-    const char *name = guest_rename_params(task->params).name;
-    if (!name || !driver || !driver->renamed_native_id)
-        return NULL;
-    return driver->renamed_native_id(task->native, name);
-}
-
-static gboolean renames_local_container(const GuestDocuments *documents, const TaskInfo *task)
+static gboolean renames_local_container(const GuestDocuments *documents, const TaskInfo *task,
+                                        GuestRenameTarget get_new_path)
 {
     const int number = guest_number_in_id(task->object);
     g_autofree char *path = get_new_path(task);
@@ -41,7 +27,7 @@ static gboolean renames_local_container(const GuestDocuments *documents, const T
 /* Points the guest's number at the result of its last rename, if it is still at an earlier
  * path. renames: of TaskInfo, newest first. Returns TRUE if the number has moved. */
 static gboolean follow_renames(GuestDocuments *documents, const GPtrArray *renames,
-                               const char *id)
+                               const char *id, GuestRenameTarget get_new_path)
 {
     GuestVmidClaim *owner = guest_vmid_claim_find(documents, guest_number_in_id(id));
     g_autoptr(GPtrArray) former = g_ptr_array_new();
@@ -77,13 +63,13 @@ static gboolean follow_renames(GuestDocuments *documents, const GPtrArray *renam
     return TRUE;
 }
 
-void guest_renames_recover(GuestTable *table)
+void guest_renames_recover(GuestTable *table, GuestRenameTarget get_new_path)
 {
     const TaskEngine *engine = task_manager_get_engine(table->agent->tasks);
     g_autoptr(GPtrArray) tasks = task_engine_list(engine, G_MAXUINT);
     g_autoptr(GPtrArray) renames = g_ptr_array_new();
     PTR_EACH (TaskInfo, task, tasks)
-        if (renames_local_container(table->documents, task))
+        if (renames_local_container(table->documents, task, get_new_path))
             g_ptr_array_add(renames, task);
 
     /* One container may free the path that another has taken. Each moves at most once. */
@@ -91,6 +77,6 @@ void guest_renames_recover(GuestTable *table)
     do {
         moved = FALSE;
         PTR_EACH (const TaskInfo, task, renames)
-            moved |= follow_renames(table->documents, renames, task->object);
+            moved |= follow_renames(table->documents, renames, task->object, get_new_path);
     } while (moved);
 }

@@ -5,6 +5,10 @@
 #pragma once
 
 #include "agent/guest/inventory/guests.h"
+#include "agent/task/manager.h"
+
+/* Returns the path that the task was to move its container to (g_free), or NULL. */
+typedef char *(*GuestRenameTarget)(const TaskInfo *task);
 
 /* Call after the tasks are loaded, and before the drivers report any guest. */
-void guest_renames_recover(GuestTable *table);
+void guest_renames_recover(GuestTable *table, GuestRenameTarget get_new_path);
