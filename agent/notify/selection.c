@@ -19,6 +19,8 @@ enum {
     UNPOLLED_END_APART = 4 * 3600,
     CLAIM_WAIT = 20,     /* for the store, before a node reports without a claim */
     RECONNECT_WAIT = 20, /* for a driver to reach its restarted daemon */
+    PAIRS_WAIT = 5,      /* for a node to notice that it is at odds with further nodes */
+    WITNESS_WAIT = 60,   /* for another node to report the one that is at odds with several */
     REJOIN_MAX = 180,    /* for a booted node to withdraw its announcement */
 };
 
@@ -136,6 +138,20 @@ static gboolean is_explained(const NotifySelection *selection, const ProblemItem
 
 /* ---- the choice ---- */
 
+/* A node with a dead cable or a wrong clock has an alarm about each other node, and they have
+ * one about it. So it lets them report first: theirs is one message, and blames the right node.
+ */
+static gboolean awaits_witness(const ProblemItem *problem, const GArray *problems, gint64 age)
+{
+    if (!problem_key_matches(problem->key, PROBLEMS_OF_TWO_NODES) || age < 0)
+        return FALSE;
+
+    ARRAY_EACH (const ProblemItem, other, problems)
+        if (other != problem && g_strcmp0(other->shared, problem->shared) == 0)
+            return age < WITNESS_WAIT;
+    return age < PAIRS_WAIT;
+}
+
 /* claims is NULL if this node speaks only for itself. */
 static gboolean should_hold(const NotifySelection *selection, const ProblemItem *problem,
                             const GArray *problems, const Claims *claims)
@@ -168,6 +184,9 @@ static gboolean should_hold(const NotifySelection *selection, const ProblemItem 
         open->claiming = 0;
         return FALSE;
     }
+
+    if (awaits_witness(problem, problems, age))
+        return TRUE;
 
     claims_add(claims, problem);
     if (!open->claiming)

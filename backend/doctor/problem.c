@@ -5,13 +5,11 @@
 
 #include <string.h>
 
-/* Alarms that several nodes raise for one cause: under one key; each about the other node; and
+/* Alarms that several nodes raise for one cause: under one key; and
  * if the key ends with the name of a shared storage. */
 #define SHARED_BY_KEY                                                                          \
     "cluster/node/ cluster/host/ cluster/guests/ cluster/encryption cluster/two-node "         \
     "cluster/device ha/freeze ha/rule/ ceph/ backup-stale/ vnet/network/ notify/"
-#define SHARED_BY_CHECK                                                                        \
-    "cluster/link/ cluster/clock/ cluster/text/ cluster/version/ cluster/protocol/"
 #define SHARED_BY_STORAGE "storage/ silent/ full/ backup-unread/ needs/read-only/ needs/inodes/"
 
 /* Causes beyond those of a check's row, which would remove rows from the doctor's output.
@@ -75,7 +73,7 @@ static void set_shared_name(const DoctorCheckup *checkup, json_t *problem, const
     const StorageItem storage = storage_item(
         wire_array_find(doctor_get_collected_data(checkup, "storages", NULL), "id", subject));
 
-    if (problem_key_matches(key, SHARED_BY_CHECK))
+    if (problem_key_matches(key, PROBLEMS_OF_TWO_NODES))
         wire_set_string(problem, "shared", check);
     else if (problem_key_matches(key, SHARED_BY_KEY))
         wire_set_string(problem, "shared", key);

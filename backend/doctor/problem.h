@@ -9,6 +9,10 @@
 #include <glib.h>
 #include <jansson.h>
 
+/* Alarms that two nodes raise about each other, as patterns for problem_key_matches(). */
+#define PROBLEMS_OF_TWO_NODES                                                                  \
+    "cluster/link/ cluster/clock/ cluster/text/ cluster/version/ cluster/protocol/"
+
 /* Both return a new problem. alarm: an AlarmItem. since: seconds since 1970. */
 json_t *problem_from_alarm(const json_t *facts, const json_t *alarm);
 json_t *problem_from_finding(const json_t *facts, const json_t *finding, gint64 since);
