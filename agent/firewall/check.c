@@ -356,6 +356,25 @@ static gboolean trace_bridge_filters(PacketTrace *trace, const Endpoint *guest)
            trace_record_non_firewall_drop(trace, guest->target.node, FIREWALL_FORWARD, &path);
 }
 
+static char *find_receiving_node(const PacketTrace *trace);
+
+/* Returns the interface that the node's firewall sees. Call it before the trace follows DNAT.
+ */
+static const char *find_filtered_interface(const PacketTrace *trace, const char *node,
+                                           const FirewallPath *path)
+{
+    if (path->in)
+        return path->in;
+    if (trace->from->names_iface)
+        return trace->from->iface;
+    if (net_address_equal(path->dest, trace->dest))
+        return path->out;
+
+    /* The output hook keeps the interface of the route from before DNAT. */
+    g_autofree char *receiver = find_receiving_node(trace);
+    return g_strcmp0(receiver, node) == 0 ? "lo" : path->out;
+}
+
 /* Follows the packet through a node. Its firewall sees the packet between DNAT and SNAT. */
 static gboolean trace_packet_through_node(PacketTrace *trace, const char *node,
                                           const FirewallPath *path)
@@ -364,6 +383,7 @@ static gboolean trace_packet_through_node(PacketTrace *trace, const char *node,
                                   : path->out ? FIREWALL_FORWARD
                                               : FIREWALL_IN;
     g_autofree char *at = g_strconcat("node/", node, NULL);
+    const char *iface = find_filtered_interface(trace, node, path);
 
     if (!net_address_equal(path->dest, trace->dest)) {
         g_autofree char *text =
@@ -377,9 +397,6 @@ static gboolean trace_packet_through_node(PacketTrace *trace, const char *node,
     if (path->filter && !firewall_is_blocked_by_third_party(path))
         return trace_record_non_firewall_drop(trace, node, direction, path);
 
-    const char *iface = path->in;
-    if (!iface)
-        iface = trace->from->names_iface ? trace->from->iface : path->out;
     if (path->mark & VNET_WANTED_MARK)
         (void)record_trace_step(trace, at, direction, NULL, "a service of a virtual network");
     else if (!trace_node_firewall(trace, node, iface, direction))

@@ -247,6 +247,15 @@ static void read_trace_event(Packet *packet, struct nlmsghdr *event)
         packet->stage = g_str_has_prefix(packet->chain, "passed") ? PASSED : ROUTED;
 }
 
+/* A packet to the node itself leaves by the loopback device, and then meets the input chains.
+ */
+static gboolean is_under_way(const Packet *packet)
+{
+    if (packet->stage == PASSED && g_str_equal(packet->out, "lo"))
+        return !g_str_equal(packet->chain, "passed-in");
+    return packet->stage < PASSED;
+}
+
 static gboolean inject_and_trace_packet(const Tracer *tracer, const FirewallProbe *probe,
                                         Packet *packet, GError **error)
 {
@@ -255,7 +264,7 @@ static gboolean inject_and_trace_packet(const Tracer *tracer, const FirewallProb
         return FALSE;
 
     while (recv(tracer->events, event, sizeof event, MSG_DONTWAIT) > 0)
-        if (packet->stage < PASSED)
+        if (is_under_way(packet))
             read_trace_event(packet, event);
     if (errno != EAGAIN)
         return wire_fail_errno(error, WIRE_ERROR_FAILED,

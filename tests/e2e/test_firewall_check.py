@@ -76,12 +76,29 @@ def predict(rpc, chance, ends):
     receiver = chance.choice([end for end in ends + ends[:1] * 2 if end.name or sender.name
                               if end != sender or end.name == "node1"])
     port = chance.choice(PORTS if receiver.name == "node1" else PORTS[:2])
+    return ask(rpc, sender, receiver, family, port)
+
+
+def ask(rpc, sender, receiver, family, port):
     source, dest = sender.addresses[family], receiver.addresses[family]
     answer = rpc.call("firewall.check", **{"from": sender.name or source}, to=receiver.name or dest, source=source,
                       dest=dest, service=f"tcp/{port}")
     listens = port in PORTS[:2] or "forwarded to" in str(answer["steps"])
     outcome = "dropped" if answer["verdict"] != "ACCEPT" else "open" if listens else "refused"
     return Try(sender.namespace, dest, port, outcome, source=source), answer
+
+
+def node_to_itself(lab, rpc, node):
+    for name in GUESTS:
+        rpc.call("firewall.import", target=name, text="")
+    rpc.call("firewall.import", target="cluster", client="local",
+             text="[OPTIONS]\nenable: 1\npolicy_in: ACCEPT\n[RULES]\nOUT DROP -p tcp -dport 80\n")
+    lab.sh("for tool in iptables ip6tables; do $tool -F && $tool -A INPUT -p tcp --dport 81 -j DROP || exit; done")
+
+    tries = [ask(rpc, node, node, family, port)[0] for family, port in ((0, 80), (0, 81), (1, 81), (0, 8080))]
+    expected = ["open", "dropped", "dropped", "open"]
+    lib.same("the node's own ports meet INPUT rules, and no OUT rule even if forwarded", (expected, expected),
+             ([one.outcome for one in tries], list(packets.attempt(lab, tries, patience=20))))
 
 
 def test(lab):
@@ -99,6 +116,7 @@ def test(lab):
     lib.note(seen)
     lib.check("some passed, and several kinds of filter decided",
               {"passed", "vnet", "iptables", "cluster" if lib.SHORT else "ct"} <= set(seen))
+    node_to_itself(lab, rpc, ends[0])
 
 
 lib.run(test)
