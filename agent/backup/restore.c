@@ -633,8 +633,10 @@ static gboolean write_restored_guest(const GuestRestore *restore, const Job *job
     if (!restore->plan && !guest_old_disks_delete(request, restore->journal, job, error))
         return FALSE;
 
+    /* The journal stays until the task's result is stored: only its recovery tells a waiting
+     * sequence that a killed restore has created the guest. */
     record_replaced_volumes(&task->creation, before);
-    return job_save_journal(job, NULL, error);
+    return TRUE;
 }
 
 static gboolean restore_and_report(const GuestRestore *restore, const Job *job, json_t **result,
@@ -658,8 +660,10 @@ static gboolean restore_and_report(const GuestRestore *restore, const Job *job, 
     }
 
     if (restore->over && !guest_restore_is_partial(restore) &&
-        !restore_guest_metadata(restore, error))
+        !restore_guest_metadata(restore, error)) {
+        (void)job_save_journal(job, NULL, NULL); /* there is nothing to undo */
         return wire_fail_prefix(error, "%s is restored, but ", request->name);
+    }
 
     if (!restore->over && has_macs)
         wire_array_add(remarks, restore->same_macs ? "it has the MAC addresses of the original"
@@ -751,6 +755,10 @@ static gboolean run_restore(const TaskRequest *request, const Job *job, json_t *
         return FALSE;
     if (!backup_restore_params(request->params).live)
         return TRUE;
+
+    /* A start that fails must not begin the restore's recovery. */
+    if (!job_save_journal(job, NULL, error))
+        return FALSE;
 
     const GuestSettings settings = guest_task_settings_read(request->settings);
     if (!guest_start(request, &settings, job, error))
