@@ -71,6 +71,7 @@ typedef struct {
     Listener *listener;
     guint startup_timer; /* timer: start serving even if the tasks are not loaded yet */
     guint release_timer; /* timer: release unused memory */
+    gboolean serves;     /* start_serving() has run; the listener follows */
 } AgentProcess;
 
 static gboolean on_stop_signal(gpointer user)
@@ -197,13 +198,9 @@ static void restart_memory_release_timer(AgentProcess *run)
     run->release_timer = g_timeout_add_seconds(RELEASE_DELAY, on_memory_release_timer, run);
 }
 
-static void start_listening_for_clients(AgentProcess *run)
+static void start_listening_for_clients(gpointer user)
 {
-    if (run->listener)
-        return;
-
-    g_clear_handle_id(&run->startup_timer, g_source_remove);
-    guest_renames_recover(run->agent.guests, guest_change_get_new_native);
+    AgentProcess *run = user;
     guest_table_start_observers(run->agent.guests);
 
     g_autoptr(GError) error = NULL;
@@ -221,19 +218,30 @@ static void start_listening_for_clients(AgentProcess *run)
     sd_notify(0, "READY=1");
 }
 
+static void start_serving(AgentProcess *run)
+{
+    if (run->serves)
+        return;
+
+    run->serves = TRUE;
+    g_clear_handle_id(&run->startup_timer, g_source_remove);
+    guest_renames_recover(run->agent.guests, guest_change_get_new_native,
+                          start_listening_for_clients, run);
+}
+
 static void on_tasks_read(gpointer user)
 {
     AgentProcess *run = user;
     if (!run->agent.updates)
         run->agent.updates = update_manager_new(&run->agent);
-    start_listening_for_clients(run);
+    start_serving(run);
 }
 
 static gboolean on_startup_timeout(gpointer user)
 {
     AgentProcess *run = user;
     run->startup_timer = 0;
-    start_listening_for_clients(run);
+    start_serving(run);
     return G_SOURCE_REMOVE;
 }
 

@@ -100,29 +100,45 @@ def renamed_with_snapshot(lab, rpc):
     rpc.task("guest.snapshot", guest="inner", name="before")
     lab.run("touch", "/var/lib/lxc/inner/rootfs/later")
     done("a container with a snapshot is renamed", rpc, "guest.rename", guest="inner", name="outer")
-    lib.until(lambda: rpc.guest("outer"), "it has the new name")
     done("and rolled back", rpc, "guest.rollback", guest="outer", snapshot="before", start=True)
     same("to its earlier files", "", lab.sh("find /var/lib/lxc/outer/rootfs -name later"))
     same("but with today's host name", "outer", lab.run("cat", "/var/lib/lxc/outer/rootfs/etc/hostname"))
 
 
+def renamed_in_a_row(lab, rpc):
+    """A long configuration delays the report of the new path, while the old one is gone at once."""
+    number, names = container(rpc, "row"), [f"row{count}" for count in range(6)]
+    lab.sh("seq -f 'lxc.environment = V%g=1' 100000 >/etc/lxc/long.conf; "
+           "echo 'lxc.include = /etc/lxc/long.conf' >>/var/lib/lxc/row/config")
+    listed = []
+    for name in names:
+        rpc.task("guest.rename", guest=number, name=name)
+        listed += [one["name"] for one in rpc.call("guest.list")["guests"] if one["id"] == number]
+    same("a rename ends when the container is listed under its new name", names, listed)
+    same("and its history has each", [(name, "root") for name in reversed(names)],
+         [(one["after"], entry.get("user")) for entry in rpc.call("guest.history", guest=number)["history"]
+          for one in entry.get("changes", []) if one["item"] == "name"])
+    delete(rpc, names[-1], all_disks=True)
+
+
 def renamed_without_quorum(lab, rpc):
     def listed(method):
         return {one["name"]: (one["id"], one["tags"]) for one in rpc.call(method)["guests"]
-                if one["name"] in ("live", "staged", "aside", "retired")}
+                if one["name"] in ("live", "staged", "aside", "retired", "left", "right")}
     live, staged = container(rpc, "live"), container(rpc, "staged")
+    left, right = container(rpc, "left"), container(rpc, "right")
     rpc.call("guest.set", guest=live, tags=["blue"])
     rpc.call("guest.set", guest=staged, tags=["green"])
 
     lab("fault", "partition", "node2")
     lib.until(lambda: not rpc.call("cluster.status")["quorate"], "the quorum is lost")
-    for guest, name in ((live, "aside"), (live, "retired"), (staged, "live")):
+    for guest, name in ((live, "aside"), (live, "retired"), (staged, "live"),
+                        (left, "aside"), (right, "left"), (left, "right")):
         done(f"{guest} is renamed to {name} without quorum", rpc, "guest.rename", guest=guest, name=name)
-        lib.until(lambda: rpc.guest(name), "it has the new name")
 
     rpc = lab.agent_restart()
-    expected = {"retired": (live, ["blue"]), "live": (staged, ["green"])}
-    becomes("both keep number and tags through a restart", expected, lambda: listed("guest.list"))
+    expected = {"retired": (live, ["blue"]), "live": (staged, ["green"]), "right": (left, []), "left": (right, [])}
+    becomes("all keep number and tags through a restart", expected, lambda: listed("guest.list"))
     lab("fault", "heal", "node2")
     becomes("and the store learns their names", expected, lambda: listed("cluster.guests"))
 
@@ -200,6 +216,7 @@ def test(lab):
     rpc = sizes(lab, renamed(lab, rpc))
     never_mounted(lab, rpc)
     renamed_with_snapshot(lab, rpc)
+    renamed_in_a_row(lab, rpc)
     imported(lab)
     renamed_without_quorum(lab, rpc)
 

@@ -1,6 +1,7 @@
 #include "agent/cluster/cluster.h"
 #include "agent/core/events.h"
 #include "agent/core/inventory.h"
+#include "agent/guest/inventory/documents_private.h"
 #include "agent/guest/inventory/guests_private.h"
 #include "agent/guest/inventory/remote.h"
 #include "agent/guest/recovery/originals.h"
@@ -36,7 +37,9 @@ static void running_task_free(gpointer data)
  * that poll. The wait always ends, even if the driver is unresponsive. */
 typedef struct {
     GPtrArray *waits;
+    const GuestTableDriver *driver;
     char *native;
+    char *next_native; /* where a rename may have moved it, which is polled second; or NULL */
     guint timer;
     void (*done)(gpointer user);
     gpointer user;
@@ -50,7 +53,15 @@ static void guest_refresh_wait_free(gpointer data)
     if (wait->release)
         wait->release(wait->user);
     g_free(wait->native);
+    g_free(wait->next_native);
     g_free(wait);
+}
+
+/* Before the observers have started, guest_table_start_observers() does this. */
+static void request_poll(const PendingWait *wait)
+{
+    if (wait->driver->observer)
+        wait->driver->driver->observe_refresh(wait->driver->observer, wait->native);
 }
 
 static gboolean guest_task_ended_recently(const Guest *guest)
@@ -189,9 +200,11 @@ void guest_table_start_observers(GuestTable *table)
     const GuestSettings settings = {agent->config->libvirt_uri,
                                     (const char *const *)agent->config->lxc_paths};
     PTR_EACH (GuestTableDriver, driver, table->drivers)
-        if (!driver->observer)
-            driver->observer = driver->driver->observe(&settings, g_main_context_default(),
-                                                       &guest_driver_events, driver);
+        driver->observer = driver->driver->observe(&settings, g_main_context_default(),
+                                                   &guest_driver_events, driver);
+
+    PTR_EACH (const PendingWait, wait, table->waits)
+        request_poll(wait);
 }
 
 void guest_table_free(GuestTable *table)
@@ -439,9 +452,19 @@ static gboolean on_wait_timeout(gpointer user)
 
 void guest_complete_pending_waits(GPtrArray *waits, const char *native)
 {
-    for (guint i = waits->len; i > 0; i--)
-        if (g_str_equal(((const PendingWait *)waits->pdata[i - 1])->native, native))
+    for (guint i = waits->len; i > 0; i--) {
+        PendingWait *wait = waits->pdata[i - 1];
+        if (!g_str_equal(wait->native, native))
+            continue;
+        if (!wait->next_native) {
             complete_wait_for_guest_refresh(waits, i - 1);
+            continue;
+        }
+
+        g_free(wait->native);
+        wait->native = g_steal_pointer(&wait->next_native);
+        request_poll(wait);
+    }
 }
 
 /* Looks up the native identifier in the cluster store, which has a new guest before the guest
@@ -464,18 +487,25 @@ gboolean guest_table_refresh_async(GuestTable *table, const char *id,
     if (!native)
         return FALSE;
 
-    guest_table_start_observers(table);
+    const GuestVmidClaim *owner =
+        guest_vmid_claim_find(table->documents, guest_number_in_id(id));
     PTR_EACH (const GuestTableDriver, driver, table->drivers) {
         if (driver->driver != guest_driver_for_guest_id(id))
             continue;
 
         gboolean silent = driver->known && driver->health != GUEST_DRIVER_OK;
         PendingWait *wait = g_new(PendingWait, 1);
-        *wait = (PendingWait){table->waits, g_strdup(native), 0, done, user, release};
+        *wait = (PendingWait){.waits = table->waits,
+                              .driver = driver,
+                              .native = g_strdup(native),
+                              .next_native = owner ? g_strdup(owner->next_native) : NULL,
+                              .done = done,
+                              .user = user,
+                              .release = release};
         wait->timer = g_timeout_add(silent ? REFRESH_SILENT_MS : REFRESH_TIMEOUT_MS,
                                     on_wait_timeout, wait);
         g_ptr_array_add(table->waits, wait);
-        driver->driver->observe_refresh(driver->observer, native);
+        request_poll(wait);
         return TRUE;
     }
     return FALSE;

@@ -50,7 +50,7 @@ typedef struct {
 } Guest;
 
 GuestTable *guest_table_new(Agent *agent);
-/* Starts the drivers' observers, unless they are running. The agent must load its tasks first,
+/* Starts the drivers' observers; call it only once. The agent must load its tasks first,
  * since they give the number of a guest that is arriving or being renamed. */
 void guest_table_start_observers(GuestTable *table);
 void guest_table_free(GuestTable *table);

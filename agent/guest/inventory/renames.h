@@ -10,5 +10,7 @@
 /* Returns the path that the task was to move its container to (g_free), or NULL. */
 typedef char *(*GuestRenameTarget)(const TaskInfo *task);
 
-/* Call after the tasks are loaded, and before the drivers report any guest. */
-void guest_renames_recover(GuestTable *table, GuestRenameTarget get_new_path);
+/* Call after the tasks are loaded, and before the drivers report any guest. Calls done() within
+ * seconds, even if a file system hangs, and perhaps before returning. */
+void guest_renames_recover(GuestTable *table, GuestRenameTarget get_new_path,
+                           void (*done)(gpointer user), gpointer user);
