@@ -103,6 +103,26 @@ def many_files(site):
             same("and has all files", "5000", site.lab.sh('ls "$1/many" | wc -l', where))
 
 
+def late_hook(site):
+    """LXC runs the post-stop hooks after the container counts as stopped. Here they run during its next start."""
+    def configure(before, after):
+        site.lab.sh('{ echo "$1"; cat /root/config; echo "$2"; } >/var/lib/lxc/box/config', before, after)
+    site.stop()
+    site.lab.sh("cp /var/lib/lxc/box/config /root/config && mkfifo /root/go /root/over")
+    configure("lxc.hook.post-stop = /bin/sh -c 'cat /root/go'", "lxc.hook.post-stop = /bin/sh -c ': >/root/over'")
+    site.do("it starts with a slow stop hook", "guest.start")
+    site.lab.sh("kill -9 $(lxc-info -n box -pH)")
+    lib.until(lambda: site.rpc.guest("box")["state"] != "running", "it has ended")
+    configure("", "lxc.hook.pre-start = /bin/sh -c ': >/root/go; cat /root/over'")
+    # A task would keep the volume mounted by itself.
+    site.lab.run("lxc-start", "box")
+    site.has("the last run's hook leaves the next run its volume", "first")
+    lib.until(lambda: site.rpc.guest("box")["state"] == "running", "the agent sees the start")
+    site.stop()
+    site.lab.run("cp", "/root/config", "/var/lib/lxc/box/config")
+    site.do("it starts without the hooks", "guest.start")
+
+
 def moves(site, other):
     site.do("a mount point on shared storage is added while it runs", "guest.disk_add", path="/data", size=16 * MIB,
             storage="nas", format="raw")
@@ -159,6 +179,7 @@ def test(lab):
     site, other = Site(lab, lab.rpc(), "busybox"), Site(lab, lab.rpc("node2"), None, "node2")
     site.rpc.call("storage.add", storage="nas", kind="dir", path="/srv/shared", shared=True)
     site.create("local", format="raw")
+    late_hook(site)
     limit(site)
     foreign_images(site)
     moves(site, other)

@@ -44,7 +44,7 @@ static json_t *held; /* path -> fd of the volume's .users file, held with a shar
 
 /* A volume's state files: STATE.lock serializes changes, each process using the mount holds a
  * shared lock on STATE.users, and STATE.starting has the monotonic time until which a starting
- * guest keeps it mounted. */
+ * guest keeps it mounted, and the session of that start. */
 typedef struct {
     char *state;
     int lock;
@@ -306,11 +306,18 @@ void filesystem_set_guest_starting(const char *path, gboolean starting)
 {
     g_auto(VolumeLock) volume = lock_volume(path, 0);
     g_autofree char *file = g_strconcat(volume.state, ".starting", NULL);
-    g_autofree char *deadline = g_strdup_printf(
-        "%" G_GINT64_FORMAT, g_get_monotonic_time() + START_SECONDS * G_TIME_SPAN_SECOND);
-    if (starting)
-        (void)io_replace_path(file, deadline, -1, 0644, NULL);
-    else
+    g_autofree char *session = g_strdup_printf(" %d", (int)getsid(0));
+    if (starting) {
+        const gint64 deadline = g_get_monotonic_time() + START_SECONDS * G_TIME_SPAN_SECOND;
+        g_autofree char *mark = g_strdup_printf("%" G_GINT64_FORMAT "%s", deadline, session);
+        (void)io_replace_path(file, mark, -1, 0644, NULL);
+        return;
+    }
+
+    /* LXC runs the post-stop hook after the container counts as stopped, so the mark may be
+     * that of its next start. The hooks of one run are in the session of its monitor. */
+    g_autofree char *mark = io_read_text("%s", file);
+    if (mark && g_str_has_suffix(mark, session))
         (void)unlink(file);
 }
 

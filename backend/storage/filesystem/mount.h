@@ -29,7 +29,7 @@ gboolean filesystem_acquire_mount(const char *path, const FilesystemSource *sour
                                   GError **error);
 gboolean filesystem_is_held_by_this_process(const char *path);
 /* Keeps a volume that this process acquired mounted after the process exits, for two minutes or
- * until this is called with `starting` FALSE. */
+ * until a process of the same session calls this with `starting` FALSE. */
 void filesystem_set_guest_starting(const char *path, gboolean starting);
 /* Unmounts the volume unless others hold it. Returns TRUE if nothing on this node uses it. */
 gboolean filesystem_release_mount(const char *path);
