@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 /* With nofail alone, guests would start before their disks are mounted. */
 #define OPTIONS "defaults,nofail,x-systemd.before=local-fs.target,x-systemd.device-timeout=30s"
@@ -27,7 +28,16 @@ static char *read_table(const char *path, gsize *length, GError **error)
 
 char *disk_fstab_read(const char *path, GError **error)
 {
-    return read_table(path, NULL, error);
+    gsize length = 0;
+    char *text = read_table(path, &length, error);
+    if (!text)
+        return NULL;
+
+    /* A crash can leave NUL bytes. The lines after them still count at boot. */
+    for (gsize i = 0; i < length; i++)
+        if (text[i] == '\0')
+            text[i] = '\n';
+    return text;
 }
 
 static char *read_fstab_to_rewrite(const char *path, GError **error)
@@ -79,8 +89,11 @@ static const char *get_source_uuid(const FstabEntry *entry)
     return g_str_has_prefix(entry->source, "UUID=") ? entry->source + strlen("UUID=") : NULL;
 }
 
-static gboolean fstab_source_matches_device(const char *source, const json_t *device)
+static gboolean fstab_source_matches_device(const char *written, const json_t *device)
 {
+    g_autofree char *source = g_strdup(written);
+    strip_single_quotes(source);
+
     const BlockDevice known = block_device(device);
     const char *const tags[][2] = {{"UUID=", WIRE_OR(known, uuid, NULL)},
                                    {"LABEL=", WIRE_OR(known, label, NULL)},
@@ -224,12 +237,10 @@ static gboolean replace_fstab(const char *path, const char *text, GError **error
     g_autofree char *above = g_path_get_dirname(file);
 
     /* Mount options may hold passwords, so a private file stays private. */
-    struct stat status;
-    mode_t mode = 0644;
-    if (stat(file, &status) == 0)
-        mode = status.st_mode & 0777;
-    else if (errno != ENOENT)
+    struct stat status = {.st_mode = 0644, .st_uid = geteuid(), .st_gid = getegid()};
+    if (stat(file, &status) < 0 && errno != ENOENT)
         return fail_to_write_fstab(path, error);
+    const mode_t mode = status.st_mode & 0777;
 
     mode_t mask = program_reset_umask();
     const gboolean written = io_replace_path(file, text, -1, mode, NULL);
@@ -237,6 +248,8 @@ static gboolean replace_fstab(const char *path, const char *text, GError **error
     if (!written)
         return fail_to_write_fstab(path, error);
 
+    if (chown(file, status.st_uid, status.st_gid) < 0)
+        return fail_to_write_fstab(path, error);
     if (chmod(file, mode) < 0)
         return fail_to_write_fstab(path, error);
     /* io_replace_path() ignores a failure to sync the directory. */

@@ -14,6 +14,8 @@
 
 #define RECORDS "/var/lib/gantry/storage-mounts"
 
+enum { LINKS_MAX = 40 }; /* in one path, as in Linux */
+
 /* Returns the path of the file that records the storage's mount point; NULL if the storage has
  * no directory of its own. */
 static char *mount_record_file_path(const StorageConfig *storage)
@@ -46,24 +48,70 @@ static char *find_mount_point(const char *path)
     return directory ? g_strdup("/") : NULL;
 }
 
-/* Returns the entry's mount point with a final slash. Resolves its symlinks only if path leads
- * through it: looking at any other mount point could hang on a dead server. */
-static char *resolve_fstab_mount_point(const FstabEntry *entry, const char *path)
+/* Whether `place` is a mount point that `directory` is not on. */
+static gboolean is_other_mount(const GPtrArray *mounts, const char *place,
+                               const char *directory)
+{
+    g_autofree char *point = g_build_filename(place, "/", NULL);
+    if (g_str_has_prefix(directory, point))
+        return FALSE;
+
+    PTR_EACH (const Mount, mount, mounts)
+        if (g_str_equal(mount->path, place))
+            return TRUE;
+    return FALSE;
+}
+
+/* Returns `place` with its first symlink replaced, or NULL if it has none. The search ends at a
+ * file system that `directory` is not on, since that could hang on a dead server. */
+static char *follow_first_link(const GPtrArray *mounts, const char *place,
+                               const char *directory)
+{
+    for (const char *rest = place; *rest;) {
+        rest = strchrnul(rest + 1, '/');
+        g_autofree char *head = g_strndup(place, (gsize)(rest - place));
+        if (is_other_mount(mounts, head, directory))
+            return NULL;
+
+        g_autofree char *target = g_file_read_link(head, NULL);
+        if (!target)
+            continue;
+
+        g_autofree char *parent = g_path_get_dirname(head);
+        g_autofree char *followed = g_strconcat(target, rest, NULL);
+        return g_canonicalize_filename(followed, parent);
+    }
+    return NULL;
+}
+
+/* Returns the entry's mount point with a final slash. `directory` is the real form of `path`,
+ * with a final slash. mounts may be NULL. */
+static char *resolve_fstab_mount_point(const FstabEntry *entry, const GPtrArray *mounts,
+                                       const char *path, const char *directory)
 {
     if (*entry->path != '/')
         return g_strdup(entry->path); /* "none" or "swap" */
 
-    g_autofree char *target = g_canonicalize_filename(entry->path, "/");
+    g_autofree char *place =
+        g_canonicalize_filename(entry->path + strspn(entry->path, "/"), "/");
+    g_autofree char *point = g_build_filename(place, "/", NULL);
     g_autofree char *clean_path = g_canonicalize_filename(path, "/");
-    g_autofree char *point = g_build_filename("/", target, "/", NULL);
-    g_autofree char *directory = g_build_filename("/", clean_path, "/", NULL);
-    if (!g_str_has_prefix(directory, point))
-        return g_steal_pointer(&point);
+    g_autofree char *written = g_build_filename("/", clean_path, "/", NULL);
 
-    g_autofree char *real = realpath(point, NULL);
-    if (!real)
-        return g_steal_pointer(&point);
-    return g_build_filename(real, "/", NULL);
+    /* The storage's own path leads through it, so each link on the way has just answered. */
+    if (g_str_has_prefix(written, point)) {
+        g_autofree char *real = realpath(point, NULL);
+        if (real)
+            return g_build_filename(real, "/", NULL);
+    }
+
+    for (int links = 0; mounts && links < LINKS_MAX; links++) {
+        char *next = follow_first_link(mounts, place, directory);
+        if (!next)
+            break;
+        text_replace_owned(&place, next);
+    }
+    return g_build_filename(place, "/", NULL);
 }
 
 /* Returns the innermost mount point in /etc/fstab that holds path, with a final slash, or NULL.
@@ -74,10 +122,13 @@ static char *find_fstab_mount_point(const char *path)
                     *directory = g_strconcat(real ? real : path, "/", NULL);
     g_autofree char *fstab = io_read_text("/etc/fstab");
     g_autoptr(GPtrArray) entries = mounts_parse_fstab(fstab);
+    if (entries->len == 0)
+        return NULL;
 
+    g_autoptr(GPtrArray) mounts = mounts_read(NULL);
     char *found = NULL;
     PTR_EACH (const FstabEntry, entry, entries) {
-        g_autofree char *point = resolve_fstab_mount_point(entry, path);
+        g_autofree char *point = resolve_fstab_mount_point(entry, mounts, path, directory);
         if (g_str_has_prefix(directory, point) && (!found || strlen(point) > strlen(found)))
             text_replace_owned(&found, g_steal_pointer(&point));
     }

@@ -43,7 +43,11 @@ def wiping(lab, rpc, other, disk):
     for source in ('LABEL="old"', "LABEL='old'"):
         lab.sh('cp /root/fstab /etc/fstab && echo "$1 /mnt/old ext4" >>/etc/fstab', source)
         stays(f"also as {source}", "/mnt/old in /etc/fstab", lab, rpc, disk)
+    lab.sh(r"cp /root/fstab /etc/fstab && printf '\0\0\nLABEL=old /mnt/old ext4\n' >>/etc/fstab")
+    stays("also after the NUL bytes of a crash", "/mnt/old in /etc/fstab", lab, rpc, disk)
     lab.run("cp", "/root/fstab", "/etc/fstab")
+    lab.sh('echo "safe $1 none luks" >/etc/crypttab', "LABEL='old'")
+    stays("or that crypttab names in quotes", "safe in /etc/crypttab", lab, rpc, disk)
     lab.sh('echo "safe UUID=$(blkid -p -o value -s UUID "$1") none luks" >/etc/crypttab', device)
     stays("or opens as an encrypted volume", "safe in /etc/crypttab", lab, rpc, disk)
     lab.run("rm", "/etc/crypttab")

@@ -85,6 +85,8 @@ def linked_mount_point(lab, rpc):
     lab.sh("mkdir /mnt/real && ln -s real /mnt/link && echo 'tmpfs /mnt/link tmpfs mode=755' >>/etc/fstab")
     refused("an empty mount point that fstab names by a symlink is no storage", "unavailable",
             "nothing is mounted on /mnt/real", rpc, "storage.add", **settings)
+    refused("nor under its real path", "unavailable", "nothing is mounted on /mnt/real", rpc, "storage.add",
+            **{**settings, "path": "/mnt/real"})
     lab.run("mount", "/mnt/link")
     same("until it is mounted", None, rpc.refusal("storage.add", **settings))
 

@@ -581,10 +581,13 @@ static void test_fstab(void)
     g_autofree char *other = disk_fstab_read(path, NULL);
     g_assert_cmpstr(other, ==, "UUID=1 /srv/other btrfs subvol=a 0 0\n");
 
+    const gid_t group = geteuid() == 0 ? 4321 : getegid();
+    g_assert_no_errno(chown(path, geteuid(), group));
     g_assert_no_errno(g_chmod(path, 0600));
     g_assert_true(disk_fstab_add(path, "1", "/mnt/x", "xfs", NULL));
     g_assert_no_errno(g_stat(path, &status));
     g_assert_cmpint(status.st_mode & 0777, ==, 0600);
+    g_assert_cmpuint(status.st_gid, ==, group);
 
     g_autofree char *draft_path = g_strconcat(path, ".new", NULL);
     g_autofree char *draft = disk_fstab_read(draft_path, NULL);
