@@ -306,7 +306,7 @@ static gboolean complete_replacement(const Drain *drain, const RecoveryRow *row,
     g_autofree char *loss = recovery_describe_data_loss(row);
     job_warn(drain->job,
              "%s is replaced by its backup (%s). The original is now %s: it keeps its volumes, "
-             "and stays stopped when node %s returns",
+             "and stays stopped if node %s returns",
              row->name, loss, original, drain->lost);
     return TRUE;
 }
@@ -332,7 +332,7 @@ static gboolean restore_and_start(Drain *drain, DrainGuest *guest, const Recover
     g_autofree char *loss = recovery_describe_data_loss(row);
     if (!replaces)
         job_warn(drain->job,
-                 "%s is restored as the new guest %s (%s). When node %s returns, keep only one "
+                 "%s is restored as the new guest %s (%s). If node %s returns, keep only one "
                  "of the two guests: they may have the same IP address",
                  row->name, row->copy, loss, drain->lost);
     else if (!complete_replacement(drain, row, new_id, error))

@@ -68,10 +68,10 @@ gboolean command_cluster_rekey(const CommandContext *cmd, GError **error)
     const char *cluster = WIRE_OR(seen, cluster, "");
     command_print_prose(
         cmd,
-        "A new key for the cluster %s, of %u nodes.\n\nThe key is sent to each node over "
+        "A new key for the cluster %s, of %u node%s.\n\nThe key is sent to each node over "
         "your own session, then all nodes switch to it at once. Nothing restarts and "
         "guests are not affected. Copies of the old key no longer give access.\n",
-        cluster, others->len + 1);
+        cluster, others->len + 1, others->len ? "s" : "");
     if (!command_ask_to_continue(cmd, "changed", error))
         return FALSE;
 
