@@ -183,6 +183,18 @@ def never_mounted(lab, rpc):
             "storage.add", storage="usb", kind="dir", path="/srv/usb")
 
 
+def lost_root(lab, rpc):
+    container(rpc, "wreck", storage="local")
+    for path in "/srv/a.d", "/data":
+        rpc.task("guest.disk_add", guest="wreck", path=path, storage="local", size=MIB)
+    lab.run("rm", "-r", disks(rpc, "wreck")[0]["where"])
+    for path in "/srv/a.d", "/data":
+        done(f"{path} is detached from a container without its root", rpc, "guest.disk_detach", guest="wreck",
+             disk=path)
+    same("and both are kept", 2, [disk["kind"] for disk in disks(rpc, "wreck")].count("unused"))
+    delete(rpc, "wreck", all_disks=True, unused=True)
+
+
 def imported(lab):
     """Clones of a VM may have its MAC address, and copies its UUID too."""
     lab.sh("""cd /srv/local; qemu-img create -qf vmdk disk.vmdk 1M
@@ -217,6 +229,7 @@ def test(lab):
     never_mounted(lab, rpc)
     renamed_with_snapshot(lab, rpc)
     renamed_in_a_row(lab, rpc)
+    lost_root(lab, rpc)
     imported(lab)
     renamed_without_quorum(lab, rpc)
 

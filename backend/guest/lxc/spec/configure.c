@@ -192,6 +192,23 @@ static gboolean write_identity_changes(const LxcRootfs *root, const GuestSpec *o
     return lxc_identity_update_hostname(root, old->hostname, spec->hostname, job, error);
 }
 
+/* Such a change does not need the root file system, so the volumes of a container that has lost
+ * its root can be saved. */
+static gboolean only_detaches_disks(const GuestSpec *old, const GuestSpec *spec)
+{
+    g_autoptr(json_t) changed = guest_fields_diff(old, spec, TRUE);
+    JSON_MEMBERS (name, value, changed) {
+        const char *base = guest_field_base_name(name);
+        if (base == name)
+            return FALSE;
+
+        g_autofree char *disk = g_strndup(name, (gsize)(base - name - 1));
+        if (!guest_spec_disk(old, disk) || guest_spec_disk(spec, disk))
+            return FALSE;
+    }
+    return json_object_size(changed) > 0;
+}
+
 gboolean lxc_write_config_and_rootfs(GString *config, const GuestSpec *old,
                                      const GuestSpec *spec, const Job *job, GError **error)
 {
@@ -207,8 +224,10 @@ gboolean lxc_write_config_and_rootfs(GString *config, const GuestSpec *old,
     if (!lxc_raw_validate_config_lines(config->str, old, spec, job, error))
         return FALSE;
     g_autoptr(LxcHandle) tried = lxc_handle_new_from_config_text(config->str, error);
-    if (!tried || !root)
-        return tried != NULL;
+    if (!tried)
+        return FALSE;
+    if (!root || only_detaches_disks(old, spec))
+        return TRUE;
 
     g_autoptr(LxcRootfs) rootfs = lxc_rootfs_open(root->source, error);
     if (!rootfs || !lxc_network_write(rootfs, old, spec, config, job, error))
@@ -266,10 +285,14 @@ gboolean lxc_change_definition(const GuestSettings *settings, const char *native
 
     /* Mount only the root file system, which is written to, and new volumes, so that a missing
      * volume can still be detached. */
-    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
-        if ((g_str_equal(disk->path, "/") || !guest_spec_find_disk_in_old_spec(old, disk)) &&
-            !storage_ensure_mounted(settings->storages, disk->source, error))
+    const gboolean needs_root = !only_detaches_disks(old, spec);
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        const gboolean is_written = needs_root && g_str_equal(disk->path, "/");
+        if (!is_written && guest_spec_find_disk_in_old_spec(old, disk))
+            continue;
+        if (!storage_ensure_mounted(settings->storages, disk->source, error))
             return FALSE;
+    }
 
     g_auto(Descriptor) directory = lxc_open_container_dir(native, error);
     if (directory < 0)
