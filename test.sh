@@ -180,7 +180,7 @@ bare_debian() { # TEST [ARGUMENT...], of tests/vmlab
 }
 
 whole_machines() {
-    tests/vmlab/vmlab test packages node storage guests zfs hardware services machine &&
+    BUILD=$PWD/build-test tests/vmlab/vmlab test packages node storage guests zfs hardware services machine replica &&
         BUILD=$PWD/build-test tests/vmlab/import_zfs.py &&
         BUILD=$PWD/build-test tests/vmlab/zfs_replica.py &&
         BUILD=$PWD/build-test tests/vmlab/ceph.py &&
