@@ -248,6 +248,25 @@ gboolean io_replace_path(const char *path, const char *data, gssize length, mode
     return TRUE;
 }
 
+gboolean io_create_path(const char *path, const void *data, size_t length, mode_t mode,
+                        GError **error)
+{
+    if (unlink(path) < 0 && errno != ENOENT)
+        return fail_to_write(path, error);
+
+    g_auto(Descriptor) file = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
+    if (file < 0)
+        return fail_to_write(path, error);
+    if (!io_write_all(file, data, length))
+        return fail_to_write(path, error);
+    if (fsync(file) < 0)
+        return fail_to_write(path, error);
+
+    g_autofree char *directory = g_path_get_dirname(path);
+    (void)io_sync_path(directory);
+    return TRUE;
+}
+
 gboolean io_write_path(const char *path, const char *data, gssize length, mode_t mode,
                        GError **error)
 {

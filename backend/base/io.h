@@ -46,6 +46,11 @@ gboolean io_replace_file(int directory, const char *name, const void *data, size
  * G_FILE_ERROR. length is -1 for a string. */
 gboolean io_replace_path(const char *path, const char *data, gssize length, mode_t mode,
                          GError **error);
+/* Like io_replace_path(), but not atomic: for a file that a task's recovery removes by its
+ * name. A kill leaves a part of the file, where io_replace_path() leaves a draft with a random
+ * name. */
+gboolean io_create_path(const char *path, const void *data, size_t length, mode_t mode,
+                        GError **error);
 /* Like io_replace_path(), but in place and unsynced: for marks, scratch files and sysfs. */
 gboolean io_write_path(const char *path, const char *data, gssize length, mode_t mode,
                        GError **error);

@@ -8,6 +8,7 @@
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 static void test_io_limits(void)
@@ -212,6 +213,28 @@ static void add_for_both(const char *name, void (*test)(Fixture *, gconstpointer
     }
 }
 
+static void test_killed_creation(void)
+{
+    g_autofree char *directory = g_dir_make_tmp("gantry-io-XXXXXX", NULL);
+    g_autofree char *path = g_build_filename(directory, "file", NULL);
+
+    const pid_t child = fork();
+    if (child == 0) {
+        (void)signal(SIGXFSZ, _exit);
+        (void)setrlimit(RLIMIT_FSIZE, &(struct rlimit){2, 2});
+        _exit(io_create_path(path, "four", 4, 0600, NULL));
+    }
+    int status;
+    g_assert_cmpint(waitpid(child, &status, 0), ==, child);
+    g_assert_cmpint(WEXITSTATUS(status), ==, SIGXFSZ);
+
+    g_assert_true(io_create_path(path, "whole", 5, 0600, NULL));
+    g_autofree char *text = io_read_text("%s", path);
+    g_assert_cmpstr(text, ==, "whole");
+    g_assert_no_errno(unlink(path));
+    g_assert_no_errno(rmdir(directory));
+}
+
 int main(int argc, char **argv)
 {
     g_test_init(&argc, &argv, NULL);
@@ -220,6 +243,7 @@ int main(int argc, char **argv)
 
     g_test_add_func("/io/limits", test_io_limits);
     g_test_add_func("/io/waits", test_io_waits);
+    g_test_add_func("/io/killed-creation", test_killed_creation);
     add_for_both("content", test_content);
     add_for_both("mode", test_mode);
     add_for_both("hard-link", test_hard_link);

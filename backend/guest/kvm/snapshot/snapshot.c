@@ -52,6 +52,19 @@ gboolean snapshot_op_write_journal(const SnapshotOp *work, Journal journal, GErr
     return job_save_journal(work->act->job, json, error);
 }
 
+static gboolean copy_content(const char *from, const char *to, gboolean replaces,
+                             GError **error)
+{
+    g_autofree char *content = NULL;
+    gsize length = 0;
+    if (!g_file_get_contents(from, &content, &length, error))
+        return FALSE;
+
+    if (replaces)
+        return io_replace_path(to, content, (gssize)length, 0600, error);
+    return io_create_path(to, content, length, 0600, error);
+}
+
 /* Copies a VM's NVRAM or TPM state into a snapshot, or back. Does nothing if a path is NULL. */
 static gboolean copy_state_file(const char *own, const char *saved, gboolean back,
                                 GError **error)
@@ -60,18 +73,16 @@ static gboolean copy_state_file(const char *own, const char *saved, gboolean bac
         return TRUE;
 
     const char *from = back ? saved : own, *to = back ? own : saved;
-    g_autofree char *content = NULL;
-    gsize length = 0;
-    g_autoptr(GError) failure = NULL;
     g_autofree char *directory = g_path_get_dirname(to);
     if (!guest_directories_make(directory))
         return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot create %s", directory);
 
-    if (g_file_get_contents(from, &content, &length, &failure) &&
-        io_replace_path(to, content, (gssize)length, 0600, &failure))
-        return TRUE;
-    return wire_fail(error, WIRE_ERROR_STORAGE,
-                     "cannot copy the UEFI variables or the TPM's state: %s", failure->message);
+    g_autoptr(GError) failure = NULL;
+    if (!copy_content(from, to, back, &failure))
+        return wire_fail(error, WIRE_ERROR_STORAGE,
+                         "cannot copy the UEFI variables or the TPM's state: %s",
+                         failure->message);
+    return TRUE;
 }
 
 static const KvmSnapshotDisk *find_disk(const GPtrArray *disks, const VolumeLocator *address)
