@@ -27,6 +27,18 @@ def transfers(site):
     volume_matrix.transfer_disks(site, "dir", ("rbd",))
 
 
+def half_made(site):
+    """`rbd create` writes the pool's directory, the image's ID, and then its header. A kill leaves the first parts."""
+    for lacks in ("rbd_header.$id",), ("rbd_header.$id", "rbd_id.$1"):
+        site.must("volume.create", storage="rbd", name="whole", size=volume_matrix.MIB)
+        site.lab.sh("rbd create -s 1 --image-feature layering $1 && id=$(rbd info $1 | sed -n 's/^\\sid: //p') && "
+                    f"rados -p rbd rm {' '.join(lacks)}", "whole.node1.part")
+        lib.becomes("a half-made image does not hide the others", ["rbd:whole"],
+                    lambda: [one["volume"] for one in site.rpc.call("volume.list", storage="rbd")["volumes"]])
+        lib.done("its volume is deleted", site.rpc, "volume.delete", volume="rbd:whole", confirm="rbd:whole")
+        lib.same("and takes it along", [], site.leftovers("rbd"))
+
+
 def kills(site):
     volume_matrix.kills(site, "rbd", max(ROUNDS // 20, 1))
 
@@ -34,7 +46,7 @@ def kills(site):
 def test(lab):
     lab("ceph", "node1")
     site = volume_matrix.Site(lab, lab.rpc(), rbd={"pool": "rbd"}, dir={"path": "/srv/local/plain"})
-    for part in chosen(walk, containers, thin, transfers, kills):
+    for part in chosen(walk, containers, thin, transfers, half_made, kills):
         part(site)
 
 

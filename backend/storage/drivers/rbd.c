@@ -322,21 +322,45 @@ static char *format_rbd_image_spec(const StorageConfig *storage, const char *vol
     return g_strdup_printf("%s/%s", ceph_pool_name(storage), volume);
 }
 
+/* Returns what `rbd ls --long` prints although it fails, or NULL if that is no listing. */
+static json_t *query_whole_images(const StorageConfig *storage)
+{
+    g_autofree char *key = NULL;
+    if (!read_stored_ceph_key(storage, &key, NULL))
+        return NULL;
+
+    const char *const command[] = {
+        "rbd", "ls", "--long", "--pool", ceph_pool_name(storage), "--format", "json", NULL};
+    const char *argv[2 * ARGUMENTS_MAX];
+    build_argv(storage, command, key ? "/dev/stdin" : NULL, argv);
+
+    g_autofree char *output = NULL;
+    if (!program_run_with_input_ignore_status(argv, key, QUERY, &output, NULL))
+        return NULL;
+    return json_loads(output, 0, NULL);
+}
+
 /* `rbd ls --long` reads the names and then opens each image. It fails if another task renames
- * or removes one in between, so try again. */
+ * or removes one in between, so try again. It fails for ever if a killed `rbd create` has left
+ * a name without an image. */
 static json_t *query_images(const StorageConfig *storage, GError **error)
 {
+    g_autoptr(GError) failure = NULL;
     Waiter waiter = waiter_with_max_attempts(NULL, LIST_TRIES, LIST_PAUSE);
-    for (;;) {
-        g_autoptr(GError) failure = NULL;
+    do {
+        g_clear_error(&failure);
         json_t *images = RUN_JSON(storage, &failure, "rbd", "ls", "--long", "--pool",
                                   ceph_pool_name(storage));
         if (images)
             return images;
-
-        if (wire_error_code(failure) != WIRE_ERROR_NOT_FOUND || !wait_before_retry(&waiter))
+        if (wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
             return wire_pass_null(error, &failure);
-    }
+    } while (wait_before_retry(&waiter));
+
+    json_t *images = query_whole_images(storage);
+    if (!images)
+        return wire_pass_null(error, &failure);
+    return images;
 }
 
 static gboolean rbd_list(const StorageConfig *storage, StorageListing *listing, GError **error)
@@ -453,20 +477,26 @@ static gboolean remove_image(const StorageConfig *storage, const char *name, GEr
     g_autofree char *image = format_rbd_image_spec(storage, name);
     g_autoptr(GError) failure = NULL;
 
-    const gboolean exists =
+    const gboolean opens =
         RUN(storage, BULK, NULL, &failure, "rbd", "snap", "purge", "--no-progress", image);
-    if (exists && RUN(storage, BULK, NULL, &failure, "rbd", "rm", "--no-progress",
-                      "--rbd-move-parent-to-trash-on-remove=true", image))
+    if (!opens && wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
+        return wire_pass(error, &failure);
+
+    /* A killed `rbd create` or `rbd rm` leaves parts of an image, which only this finds. */
+    g_clear_error(&failure);
+    if (RUN(storage, BULK, NULL, &failure, "rbd", "rm", "--no-progress",
+            "--rbd-move-parent-to-trash-on-remove=true", image))
         return TRUE;
     if (wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
         return wire_pass(error, &failure);
+    if (!opens)
+        return TRUE;
 
     /* `rbd rm` also reports ENOENT if a full pool refuses the image's entry in the trash. */
     g_clear_error(&failure);
-    if (exists && !RUN(storage, CHANGE, NULL, &failure, "rbd", "info", image))
+    if (!RUN(storage, CHANGE, NULL, &failure, "rbd", "info", image))
         return wire_error_code(failure) == WIRE_ERROR_NOT_FOUND || wire_pass(error, &failure);
-    return !exists ||
-           wire_fail(error, WIRE_ERROR_STORAGE,
+    return wire_fail(error, WIRE_ERROR_STORAGE,
                      "cannot delete %s: Ceph needs some free space even for that. Raise the "
                      "pool's quota, or its limit for a while with 'ceph osd set-full-ratio "
                      "0.97', and try again",
