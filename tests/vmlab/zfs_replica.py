@@ -23,9 +23,10 @@ WRITER = bytes.fromhex(
     "833e000600 75ef"                        # cmp word [0x600], 0; jne scan
     "f4 30c0 e670 e471 38d8 74f5 88c3"       # again: wait for the clock's next second
     "8b4408 a30006"                          # [0x600] = the sector's number
-    "b80043 b281 cd13 72e4"                  # write to the second disk; jc again
-    "b80043 b280 cd13 72db"                  # write to the first disk; jc again, as a resize fails one write
-    "ff4408 ebd6"                            # inc word [si + 8]; jmp again
+    "c6440201"                               # one sector; the BIOS leaves 0 there after an error
+    "b80043 b281 cd13 72e0"                  # write to the second disk; jc again
+    "b80043 b280 cd13 72d7"                  # write to the first disk; jc again, as a resize fails one write
+    "ff4408 ebd2"                            # inc word [si + 8]; jmp again
 ).ljust(510, b"\0") + b"\x55\xaa"
 POOL = """modprobe zfs; zpool create -O compression=off tank /dev/vdb; zfs create -o recordsize=1M tank/plain
 head -c 32 /dev/urandom >/root/key
