@@ -8,6 +8,7 @@ import time
 
 import lib
 from ceph_site import Site
+from kernel_lab import chosen
 from lib import becomes, check, same, until
 from making import media
 from packages import boot_id, says
@@ -194,7 +195,7 @@ def test(lab):
     site = Site(lab, 3)
     site.prepare()
     disks = [site.disk(node) for node in site.nodes]
-    for part in (creation, full, damaged_monitor, guests, power_loss, guards, rolling_reboot, shutdown):
+    for part in chosen(creation, full, damaged_monitor, guests, power_loss, guards, rolling_reboot, shutdown):
         part(site, disks)
 
 
