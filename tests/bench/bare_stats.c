@@ -24,7 +24,7 @@ static double processor_seconds(void)
 
 int main(int argc, char **argv)
 {
-    int turns = argc == 3 ? atoi(argv[2]) : 0;
+    int turns = argc == 3 ? (int)strtol(argv[2], NULL, 10) : 0;
     if (turns < 1) {
         fprintf(stderr, "usage: bare_stats agent|all SECONDS\n");
         return 2;

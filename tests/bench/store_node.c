@@ -197,17 +197,17 @@ static void obey(Bench *bench, char **words)
 {
     guint count = g_strv_length(words);
     if (count == 4 && g_str_equal(words[0], "write")) {
-        bench->size = (guint)atoi(words[3]);
-        bench->end = g_get_monotonic_time() + atoi(words[1]) * G_USEC_PER_SEC;
-        begin(bench, (guint)atoi(words[2]));
+        bench->size = (guint)strtoul(words[3], NULL, 10);
+        bench->end = g_get_monotonic_time() + strtol(words[1], NULL, 10) * G_USEC_PER_SEC;
+        begin(bench, (guint)strtoul(words[2], NULL, 10));
     } else if (count == 3 && g_str_equal(words[0], "fill")) {
-        bench->left = (guint)atoi(words[1]);
-        bench->size = (guint)atoi(words[2]);
+        bench->left = (guint)strtoul(words[1], NULL, 10);
+        bench->size = (guint)strtoul(words[2], NULL, 10);
         bench->end = 0;
         begin(bench, 64);
     } else if (count == 3 && g_str_equal(words[0], "guests")) {
-        bench->left = (guint)atoi(words[1]);
-        bench->nodes = (guint)atoi(words[2]);
+        bench->left = (guint)strtoul(words[1], NULL, 10);
+        bench->nodes = (guint)strtoul(words[2], NULL, 10);
         bench->end = 0;
         begin(bench, 8);
     } else if (count == 2 && g_str_equal(words[0], "reach")) {
