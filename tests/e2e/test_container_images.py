@@ -113,6 +113,7 @@ def late_hook(site):
     site.do("it starts with a slow stop hook", "guest.start")
     site.lab.sh("kill -9 $(lxc-info -n box -pH)")
     lib.until(lambda: site.rpc.guest("box")["state"] != "running", "it has ended")
+    lib.until(lambda: site.lab.try_run("pgrep", "-xf", "cat /root/go").returncode == 0, "its stop hook runs")
     configure("", "lxc.hook.pre-start = /bin/sh -c ': >/root/go; cat /root/over'")
     # A task would keep the volume mounted by itself.
     site.lab.run("lxc-start", "box")
