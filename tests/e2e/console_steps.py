@@ -9,22 +9,42 @@ def form(console, key, title):
     console.go(key, f"[┌╭].* {title}", "F10/Ctrl-S")
 
 
-def cursor(console):
-    """The page of the form, and the label of the field that has the cursor."""
-    screen = console.screen()
-    return re.findall(r"\d of \d", screen), re.findall(r"▌ ?([A-Z][\w -]*?) +[\[▸]", screen)[-1:]
+def field_at_cursor(console):
+    """The label of the form's field that has the cursor, and the labels that it folds away; or None.
+
+    Nothing else on the screen tells that the cursor has moved: a frame can be half drawn, with the new page's number
+    above the old page's fields, and the page behind the form changes by itself."""
+    found = re.findall(r"▌ ?(\w[^│\n]*?) +(?:\[|▸([^│\n]*))", console.screen())
+    return found[-1] if found else None
+
+
+def await_field(console, other_than=None):
+    def arrived():
+        field = field_at_cursor(console)
+        if field in (None, other_than):
+            return None
+        return field if field == field_at_cursor(console) else None  # its line can be half drawn, too
+    return until(arrived, console.screen)
 
 
 def fill(console, label, *keys):
     """Goes on to a field, and types there."""
+    field = await_field(console)
     for _ in range(30):
-        before = cursor(console)
-        if before[1] == [label]:
+        if field[0] == label:
             console.type("C-u", *keys)
             return
         console.type("Tab")
-        until(lambda: cursor(console) not in (before, ([], [])), console.screen)
+        field = await_field(console, other_than=field)
     raise lib.Failed(f"no field {label}:\n{console.screen()}")
+
+
+def show_more(console):
+    """Goes on to the next rare fields, and unfolds them."""
+    fill(console, "More")
+    folded = await_field(console)
+    console.type("Enter")
+    await_field(console, other_than=folded)
 
 
 def submit(console, *patterns):

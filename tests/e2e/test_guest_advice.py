@@ -5,7 +5,7 @@ output."""
 import json
 
 import lib
-from console_steps import fill, form, submit
+from console_steps import fill, form, show_more, submit
 from lib import becomes, check, holds, proves, same
 from making import media
 from terminal import Terminal
@@ -48,8 +48,7 @@ def nesting_form(lab, rpc):
             form(console, "+", "Create a guest")
             fill(console, "Type", "Space")
             fill(console, "Name", "formed")
-            fill(console, "More", "Enter")
-            console.shows("Unprivileged")  # or the next Tab is sent from a stale cursor, and skips a field
+            show_more(console)
             fill(console, "Unprivileged", "Space")
             fill(console, "Template", "busybox")
             submit(console)

@@ -146,8 +146,7 @@ class Form(Way):
         steps.select(self.console, row)
         steps.form(self.console, "Enter", "Change")
         if label == "User data":
-            steps.fill(self.console, "More", "Enter")
-            self.console.shows(r"User data +\[")
+            steps.show_more(self.console)
         steps.fill(self.console, label)
         self.console.paste(text)
 
