@@ -3,6 +3,7 @@
 
 #include "backend/base/error.h"
 #include "backend/base/socket.h"
+#include "backend/base/wait.h"
 #include "backend/ha/keeper.h"
 #include "backend/wire/message.h"
 #include "backend/wire/remedy.h"
@@ -13,6 +14,7 @@
 #include <sys/time.h>
 
 enum { ANSWER_MAX = 64 << 10, REPLY_TIMEOUT = 5, OVERDUE = 30 /* seconds */ };
+enum { AGREE_SECONDS = 5, AGREE_POLL_US = 100000 };
 
 struct KeeperClient {
     KeeperReplyCallback answered;
@@ -117,15 +119,31 @@ static json_t *query_start_permission(const char *native, gboolean *runs)
     return size > 0 ? json_loadb(packet, (size_t)size, 0, NULL) : NULL;
 }
 
+/* The keeper knows only HA guests, and none at all until the agent has told it, so the list on
+ * disk counts too: *listed tells whether that has the guest. The agent updates the two
+ * separately, so wait a little while only the list has it, as just after `ha remove`. */
+static json_t *query_keeper_and_list(const char *native, gboolean *runs, gboolean *listed)
+{
+    Waiter waiter = waiter_with_retry_timeout(NULL, AGREE_SECONDS, AGREE_POLL_US);
+    for (;;) {
+        g_autoptr(json_t) answer = query_start_permission(native, runs);
+        *listed = ha_guest_list_has(native);
+
+        const gboolean differ = answer && *listed && !wire_get_boolean(answer, "known", FALSE);
+        if (!differ || ha_has_force_start_marker(native))
+            return g_steal_pointer(&answer);
+        if (!wait_before_retry(&waiter))
+            return g_steal_pointer(&answer);
+    }
+}
+
 gboolean keeper_check_guest_may_start(const char *native, GError **error)
 {
-    gboolean runs;
-    g_autoptr(json_t) answer = query_start_permission(native, &runs);
+    gboolean runs, listed;
+    g_autoptr(json_t) answer = query_keeper_and_list(native, &runs, &listed);
     gboolean known = wire_get_boolean(answer, "known", FALSE);
 
-    /* The keeper (the HA watchdog process) knows only HA guests, and none at all until the
-     * agent has told it, so check the list on disk too. */
-    if ((answer || !runs) && !known && !ha_guest_list_has(native))
+    if ((answer || !runs) && !known && !listed)
         return TRUE;
     if ((known && wire_get_boolean(answer, "may", FALSE)) || ha_has_force_start_marker(native))
         return TRUE;

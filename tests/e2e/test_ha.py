@@ -264,6 +264,13 @@ def leave(lab):
     same("it is out of it", [], rpc.call("ha.list")["guests"])
     becomes("and runs on", "running", lambda: rpc.state("db"))
 
+    # A pipe gives the first reader the list as it was before.
+    becomes("the node's list of HA guests is empty", "", lambda: lab.run("cat", "/var/lib/gantry/ha-guests", node=home))
+    lib.succeeds("a start waits for a list that is written late", lab.try_run("sh", "-ec", """
+        cd /var/lib/gantry; uuid=$(virsh -q domuuid db); mv ha-guests new; mkfifo ha-guests
+        { mv new ha-guests; echo "$uuid"; } >ha-guests &
+        echo "<uuid>$uuid</uuid>" | gantryd may-start vm""", node=home))
+
 
 def test(lab):
     rpc = lab.rpc()
