@@ -8,6 +8,7 @@
 #include "agent/migration/incoming/plan.h"
 #include "agent/migration/outgoing/outgoing.h"
 #include "agent/migration/protocol.h"
+#include "agent/replication/manager.h"
 #include "agent/rpc/handlers.h"
 #include "agent/storage/catalog.h"
 #include "agent/task/manager.h"
@@ -116,6 +117,7 @@ typedef struct {
     GuestSettings settings;
     MigrationOffer *offer; /* for migration.check */
     json_t *catalog, *mappings;
+    gboolean deletes_replica;
     json_t *params; /* for migration.outcome */
     char *state;
 } MigrationQuery;
@@ -155,7 +157,11 @@ static gpointer check_migration_offer_in_worker(gpointer data, GError **error)
     const MigrationQuery *query = data;
     g_autoptr(MigrationVerdict) verdict =
         incoming_plan_migration(&query->settings, query->offer, error);
-    return verdict ? migration_verdict_json(verdict) : NULL;
+    if (!verdict)
+        return NULL;
+
+    verdict->deletes_replica = query->deletes_replica;
+    return migration_verdict_json(verdict);
 }
 
 static void serve_migration_check(Request *request)
@@ -173,6 +179,8 @@ static void serve_migration_check(Request *request)
                               json_deep_copy(catalog), mappings_for_this_node(request->agent)};
     query->settings.storages = query->catalog;
     query->settings.mappings = query->mappings;
+    query->deletes_replica =
+        replica_manager_is_deleting(request->agent->replicas, offer->number);
 
     queue_migration_query_in_worker(request, query, check_migration_offer_in_worker,
                                     CHECK_DEADLINE, request_finish_with_worker_result);

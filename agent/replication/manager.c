@@ -42,6 +42,7 @@ typedef struct {
     char *target;  /* node that `child` replicates to; NULL for "retire" or "forget" */
     char *retired; /* native ID of a guest that became a replica, until its number is freed */
     gint64 pause;  /* earliest time to start a child that demotes or deletes the local copy */
+    gboolean has_cleanup_failed; /* the last such child raised an alarm */
     gboolean is_writing, is_deleted;
 } Entry;
 
@@ -398,7 +399,8 @@ static void on_replica_cleanup_done(ReplicaSubprocess *child, const RunReport *o
     if (outcome->error)
         entry->pause += seconds_to_us(outcome->busy ? AGAIN : AGAIN_MAX);
 
-    if (outcome->error && !outcome->busy)
+    entry->has_cleanup_failed = outcome->error && !outcome->busy;
+    if (entry->has_cleanup_failed)
         alarms_raise(agent->alarms, EVENT_WARNING, key, agent->node,
                      "%s cannot clean up its data of the replicated guest %d: %s", agent->node,
                      entry->number, outcome->error);
@@ -428,6 +430,26 @@ static void reset_replica_state_if_needed(Entry *entry)
                        (ReplicaCopy){REPLICA_LATE, .moment = holding.handed_over});
 }
 
+/* Returns whether the document has no use for what this node holds. */
+static gboolean is_holding_obsolete(const Entry *entry)
+{
+    const char *own = entry->manager->agent->node;
+    if (g_strcmp0(replica_holding(entry->holding).id, replica_document(entry->document).id) !=
+        0)
+        return TRUE;
+    return !replica_document_find_copy(entry->document, own).state && !is_source_node(entry);
+}
+
+gboolean replica_manager_is_deleting(const ReplicaManager *manager, int number)
+{
+    const Entry *entry = g_hash_table_lookup(manager->entries, GINT_TO_POINTER(number));
+    if (!entry || !entry->holding || entry->has_cleanup_failed)
+        return FALSE;
+    if (replica_holding(entry->holding).source)
+        return FALSE;
+    return is_holding_obsolete(entry) && cluster_manager_corosync_conf(manager->agent->cluster);
+}
+
 /* Retires or removes a local replica that is out of date. A node that has left its cluster
  * keeps its replicas, which may be the only remaining copies. */
 static void clean_up_obsolete_replica(Entry *entry, gboolean owns_guest)
@@ -436,8 +458,7 @@ static void clean_up_obsolete_replica(Entry *entry, gboolean owns_guest)
     const ReplicaHolding holding = replica_holding(entry->holding);
     const ReplicaDocument document = replica_document(entry->document);
     gboolean has_copy = replica_document_find_copy(entry->document, agent->node).state != NULL;
-    gboolean is_over =
-        g_strcmp0(holding.id, document.id) != 0 || !(has_copy || is_source_node(entry));
+    gboolean is_over = is_holding_obsolete(entry);
 
     if (!entry->holding || entry->child || g_get_monotonic_time() < entry->pause)
         return;

@@ -19,6 +19,9 @@ void replica_manager_free(ReplicaManager *manager); /* accepts NULL */
 void replica_manager_record_task_results(ReplicaManager *manager, const TaskInfo *info);
 /* Stops reporting the guest's brief pauses while a replication run is in progress. */
 void replica_suppress_guest_pause_reports(const Agent *agent, const char *id, gboolean hidden);
+/* Returns whether this node is deleting a removed replica of the guest, or is about to. FALSE
+ * if the last attempt has failed. */
+gboolean replica_manager_is_deleting(const ReplicaManager *manager, int number);
 /* The handlers of replica.receive and replica.release. */
 void replica_serve_receive(Request *request);
 void replica_serve_guest_handover(Request *request);

@@ -27,6 +27,12 @@ os.kill(int(task[0]), signal.SIGSTOP)
 subprocess.run(sys.argv[1:])
 os.kill(int(task[0]), signal.SIGCONT)"""
 
+# Holds a guest's lock as a task does, until its input ends. Meanwhile the node cannot delete the replica.
+HOLD = """import fcntl, sys
+fcntl.lockf(lock := open("/run/gantry-replicas/700.lock"), fcntl.LOCK_SH, 1)
+print(flush=True)
+sys.stdin.read()"""
+
 
 def volumes(site, node="node2"):
     return site.lab.sh("find /var/lib/libvirt/images /srv/btrfs -type f -path '*/vm-100-disk*' | sort",
@@ -133,6 +139,23 @@ def belongings(lab, site):
     return files
 
 
+def migration_after_removal(lab, site):
+    site.run("node1", "guest create vm mover --number 700 --memory 64M --disk 8M --storage local --node node1")
+    site.run("node1", "replica add mover node2 --every 1h")
+    site.await_state("node1", "mover", "stopped")
+    holder = lab.popen("run", "node2", "python3", "-c", HOLD, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+    holder.stdout.readline()
+
+    site.run("node1", "replica rm mover node2")
+    task = site.call("node1", "guest.migrate", guest="mover", node="node2", with_disks=True)["task"]
+    becomes("a migration waits until its target has deleted a removed replica", True,
+            lambda: "waiting for the removed replica" in str(site.call("node1", "task.show", task=task)))
+    holder.stdin.close()
+    same("and then copies the guest", "done", site.call("node1", "task.wait", task=task)["state"])
+    lib.succeeds("which starts there", site.attempt("node2", "guest start mover"))
+    site.run("node2", "guest stop mover")
+
+
 def console_page(lab, site):
     with Terminal("node3", size=(120, 30)) as console, proves("the console lists replicas, and changes one"):
         console.shows("web")
@@ -166,6 +189,7 @@ def test(lab):
     history(site)
     digests = streams(site)
     files = belongings(lab, site)
+    migration_after_removal(lab, site)
     console_page(lab, site)
     too_old(lab, site)
     same("UEFI variables and TPM state have come along", ["newer"] * len(files),

@@ -27,6 +27,7 @@ enum {
     SHUTDOWN_SECONDS = 180,
     RETRY_US = 1000000,
     ENDING_US = 50000,
+    DELETE_SECONDS = 120,  /* timeout for the target to delete a removed replica */
     ENDING_SECONDS = 20,   /* timeout for the target's task to end after the commit */
     LIBVIRT_SECONDS = 300, /* timeout for a killed libvirtd to come back */
     TARGET_SECONDS = 900   /* timeout for reaching the target node, per recovery attempt */
@@ -231,20 +232,6 @@ static void remove_probe_files(const json_t *probes)
 
 /* ---- checking both nodes ---- */
 
-static gboolean merge_migration_verdict_reply(const Outgoing *outgoing, json_t *answer,
-                                              GError **error)
-{
-    g_autoptr(json_t) taken = answer;
-    if (!taken)
-        return FALSE;
-    g_autoptr(MigrationVerdict) theirs = migration_verdict_parse(taken, error);
-    if (!theirs)
-        return FALSE;
-
-    migration_verdict_merge(outgoing->verdict, theirs);
-    return TRUE;
-}
-
 /* A live migration needs no file: QEMU still has a deleted one open. */
 static void check_disks_to_copy_exist(const Outgoing *outgoing)
 {
@@ -280,6 +267,30 @@ static void check_disk_destinations(const Outgoing *outgoing)
     check_disks_to_copy_exist(outgoing);
 }
 
+/* `replica rm` ends before the replica's node has deleted the volumes, which have the names
+ * that the migration needs. If they outlast the wait, the verdict names them. */
+static MigrationVerdict *ask_target_for_verdict(const Outgoing *outgoing, PeerSession *session,
+                                                GError **error)
+{
+    g_autofree char *text = migration_offer_serialize(outgoing->offer);
+    Waiter waiter = waiter_with_retry_timeout(outgoing->job, DELETE_SECONDS, RETRY_US);
+    for (;;) {
+        json_t *params = migration_check_params_json(&(MigrationCheckParams){.offer = text});
+        g_autoptr(json_t) answer =
+            peer_session_call(session, "migration.check", params, NULL, error);
+        if (!answer)
+            return NULL;
+
+        g_autoptr(MigrationVerdict) verdict = migration_verdict_parse(answer, error);
+        if (!verdict || !verdict->deletes_replica)
+            return g_steal_pointer(&verdict);
+
+        job_report_progress(outgoing->job, -1, "waiting for the removed replica to be deleted");
+        if (!wait_before_retry(&waiter))
+            return g_steal_pointer(&verdict);
+    }
+}
+
 static gboolean check_migration_on_target(const Outgoing *outgoing, GError **error)
 {
     g_auto(PeerSession) own = {0};
@@ -292,12 +303,14 @@ static gboolean check_migration_on_target(const Outgoing *outgoing, GError **err
     if (preview && !legacy_prerelease_can_receive_guest(outgoing->offer, outgoing->route.node,
                                                         outgoing->verdict))
         return TRUE;
-    g_autofree char *text = migration_offer_serialize(outgoing->offer);
-    json_t *params = migration_check_params_json(&(MigrationCheckParams){.offer = text});
-    if (!merge_migration_verdict_reply(
-            outgoing, peer_session_call(session, "migration.check", params, NULL, error),
-            error))
+
+    g_autoptr(MigrationVerdict) theirs = ask_target_for_verdict(outgoing, session, error);
+    if (!theirs)
         return FALSE;
+    if (!job_may_continue(outgoing->job, error))
+        return FALSE;
+
+    migration_verdict_merge(outgoing->verdict, theirs);
     check_disk_destinations(outgoing);
     return TRUE;
 }
@@ -468,9 +481,16 @@ static gboolean write_migration_start_to_journal(Outgoing *outgoing, GError **er
 gboolean outgoing_migration_request_precheck(Outgoing *outgoing, const char *command,
                                              GError **error)
 {
-    return merge_migration_verdict_reply(
-        outgoing, outgoing_migration_call_target(outgoing, (MigrationCommand){command}, error),
-        error);
+    g_autoptr(json_t) answer =
+        outgoing_migration_call_target(outgoing, (MigrationCommand){command}, error);
+    if (!answer)
+        return FALSE;
+    g_autoptr(MigrationVerdict) theirs = migration_verdict_parse(answer, error);
+    if (!theirs)
+        return FALSE;
+
+    migration_verdict_merge(outgoing->verdict, theirs);
+    return TRUE;
 }
 
 /* Starts the target's task and fetches its verdict: each disk's destination, and any obstacles.

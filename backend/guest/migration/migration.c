@@ -159,7 +159,8 @@ WIRE_STRUCT(ObstacleForm, obstacle_form, OBSTACLE_FORM)
 
 #define VERDICT_FORM(X)                                                                        \
     X(JSON, obstacles) X(JSON, disks) X(BOOLEAN, streams) X(BOOLEAN, applications)             \
-    X(BOOLEAN, io_uring) X(BOOLEAN, native_aio) X(BOOLEAN, no_iothreads)
+    X(BOOLEAN, io_uring) X(BOOLEAN, native_aio) X(BOOLEAN, no_iothreads)                       \
+    X(BOOLEAN, deletes_replica)
 WIRE_STRUCT(VerdictForm, verdict_form, VERDICT_FORM)
 /* clang-format on */
 
@@ -544,6 +545,7 @@ json_t *migration_verdict_json(const MigrationVerdict *verdict)
                                             .disks = disks,
                                             .streams = verdict->streams,
                                             .applications = verdict->applications,
+                                            .deletes_replica = verdict->deletes_replica,
                                             .io_uring = verdict->io.io_uring,
                                             .native_aio = verdict->io.native,
                                             .no_iothreads = verdict->io.no_iothreads});
@@ -584,6 +586,7 @@ MigrationVerdict *migration_verdict_parse(const json_t *json, GError **error)
 
     verdict->streams = form.streams;
     verdict->applications = form.applications;
+    verdict->deletes_replica = form.deletes_replica;
     verdict->io = (MigrationTargetIo){.io_uring = form.io_uring,
                                       .native = form.native_aio,
                                       .no_iothreads = form.no_iothreads};

@@ -137,10 +137,11 @@ typedef struct {
 } MigrationTargetIo;
 
 typedef struct MigrationVerdict {
-    GPtrArray *obstacles;    /* of MigrationObstacle */
-    GPtrArray *destinations; /* of MigrationDestination, one per disk in the MigrationOffer */
-    gboolean streams;        /* the target node accepts volumes via storage_receive() */
-    gboolean applications;   /* it supplies the init of an application container */
+    GPtrArray *obstacles;     /* of MigrationObstacle */
+    GPtrArray *destinations;  /* of MigrationDestination, one per disk in the MigrationOffer */
+    gboolean streams;         /* the target node accepts volumes via storage_receive() */
+    gboolean applications;    /* it supplies the init of an application container */
+    gboolean deletes_replica; /* it is still deleting a replica of the guest: ask again */
     MigrationTargetIo io;
 } MigrationVerdict;
 
