@@ -177,13 +177,14 @@ capabilities_keep() {
     done
 }
 
-# logs_keep: the nodes' logs and processor time into $LAB_LOGS, when a test asked for them
+# logs_keep: the nodes' logs and processor time into $LAB_LOGS, when a test asked for them. The logs of
+# its earlier labs get numbers.
 logs_keep() {
     local log
     [ -n "${LAB_LOGS:-}" ] || return 0
     [ ! -d "$LAB_LOGS" ] || cgroup_cpu_ms >>"$LAB_LOGS/cpu-ms"
     for log in "$DIR"/node*/log; do
-        [ ! -d "$log" ] || cp -rT "$log" "$LAB_LOGS/$LAB-$(basename "$(dirname "$log")")" || return
+        [ ! -d "$log" ] || cp -rT --backup=numbered "$log" "$LAB_LOGS/$LAB-$(basename "$(dirname "$log")")" || return
     done
 }
 
