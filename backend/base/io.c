@@ -267,6 +267,22 @@ gboolean io_create_path(const char *path, const void *data, size_t length, mode_
     return TRUE;
 }
 
+gboolean io_replace_own_path(const char *path, const void *data, size_t length, mode_t mode,
+                             GError **error)
+{
+    g_autofree char *draft = g_strconcat(path, IO_DRAFT_SUFFIX, NULL);
+    if (!io_create_path(draft, data, length, mode, error))
+        return discard_draft(AT_FDCWD, draft);
+    if (rename(draft, path) < 0) {
+        (void)discard_draft(AT_FDCWD, draft);
+        return fail_to_write(path, error);
+    }
+
+    g_autofree char *directory = g_path_get_dirname(path);
+    (void)io_sync_path(directory);
+    return TRUE;
+}
+
 gboolean io_write_path(const char *path, const char *data, gssize length, mode_t mode,
                        GError **error)
 {

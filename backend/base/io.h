@@ -51,6 +51,11 @@ gboolean io_replace_path(const char *path, const char *data, gssize length, mode
  * name. */
 gboolean io_create_path(const char *path, const void *data, size_t length, mode_t mode,
                         GError **error);
+/* Like io_replace_path(), for a single writer. A kill can leave a draft whose name is the path
+ * and IO_DRAFT_SUFFIX, which the next call removes. */
+#define IO_DRAFT_SUFFIX ".gantry-draft"
+gboolean io_replace_own_path(const char *path, const void *data, size_t length, mode_t mode,
+                             GError **error);
 /* Like io_replace_path(), but in place and unsynced: for marks, scratch files and sysfs. */
 gboolean io_write_path(const char *path, const char *data, gssize length, mode_t mode,
                        GError **error);

@@ -213,7 +213,10 @@ static void add_for_both(const char *name, void (*test)(Fixture *, gconstpointer
     }
 }
 
-static void test_killed_creation(void)
+/* left: the file's content after the kill, or NULL if there is no file. */
+static void check_killed_writer(gboolean (*writer)(const char *, const void *, size_t, mode_t,
+                                                   GError **),
+                                const char *left)
 {
     g_autofree char *directory = g_dir_make_tmp("gantry-io-XXXXXX", NULL);
     g_autofree char *path = g_build_filename(directory, "file", NULL);
@@ -222,17 +225,25 @@ static void test_killed_creation(void)
     if (child == 0) {
         (void)signal(SIGXFSZ, _exit);
         (void)setrlimit(RLIMIT_FSIZE, &(struct rlimit){2, 2});
-        _exit(io_create_path(path, "four", 4, 0600, NULL));
+        _exit(writer(path, "four", 4, 0600, NULL));
     }
     int status;
     g_assert_cmpint(waitpid(child, &status, 0), ==, child);
     g_assert_cmpint(WEXITSTATUS(status), ==, SIGXFSZ);
+    g_autofree char *part = io_read_text("%s", path);
+    g_assert_cmpstr(part, ==, left);
 
-    g_assert_true(io_create_path(path, "whole", 5, 0600, NULL));
+    g_assert_true(writer(path, "whole", 5, 0600, NULL));
     g_autofree char *text = io_read_text("%s", path);
     g_assert_cmpstr(text, ==, "whole");
     g_assert_no_errno(unlink(path));
     g_assert_no_errno(rmdir(directory));
+}
+
+static void test_killed_creation(void)
+{
+    check_killed_writer(io_create_path, "fo");
+    check_killed_writer(io_replace_own_path, NULL);
 }
 
 int main(int argc, char **argv)

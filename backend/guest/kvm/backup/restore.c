@@ -104,8 +104,8 @@ static gboolean write_nvram_and_tpm_files(const DefineContext *defining, GError 
         g_autofree char *directory = g_path_get_dirname(path);
         g_autoptr(GError) failure = NULL;
         (void)guest_directories_make(directory); /* the write below reports any error */
-        if (!io_replace_path(path, g_bytes_get_data(defining->contents[i], NULL),
-                             (gssize)g_bytes_get_size(defining->contents[i]), 0600, &failure))
+        if (!io_replace_own_path(path, g_bytes_get_data(defining->contents[i], NULL),
+                                 g_bytes_get_size(defining->contents[i]), 0600, &failure))
             return wire_fail(error, WIRE_ERROR_STORAGE, "%s can't be written: %s", path,
                              failure->message);
     }
@@ -334,9 +334,15 @@ static gboolean recover_interrupted_restore(const GuestSettings *settings, const
             return install_nvram_and_tpm_files(journal.files, error);
     }
 
-    WIRE_EACH (state_file, file, journal.files)
-        if (file.from && strstr(file.from, "/.gantry-restore-") && g_unlink(file.from) == 0)
+    WIRE_EACH (state_file, file, journal.files) {
+        if (!file.from || !strstr(file.from, "/.gantry-restore-"))
+            continue;
+
+        g_autofree char *draft = g_strconcat(file.from, IO_DRAFT_SUFFIX, NULL);
+        (void)g_unlink(draft);
+        if (g_unlink(file.from) == 0)
             job_log(job, "removed %s", file.from);
+    }
     return TRUE;
 }
 

@@ -61,7 +61,7 @@ static gboolean copy_content(const char *from, const char *to, gboolean replaces
         return FALSE;
 
     if (replaces)
-        return io_replace_path(to, content, (gssize)length, 0600, error);
+        return io_replace_own_path(to, content, length, 0600, error);
     return io_create_path(to, content, length, 0600, error);
 }
 
