@@ -33,6 +33,20 @@ fcntl.lockf(lock := open("/run/gantry-replicas/700.lock"), fcntl.LOCK_SH, 1)
 print(flush=True)
 sys.stdin.read()"""
 
+# Kills a task as soon as it has defined the container, and delays the thread that would report that container.
+KILL = """import ctypes, os, signal, subprocess, sys, time
+thread = int(subprocess.check_output(["pgrep", "-wx", "lxc-observe"]))
+for request in 0x4206, 0x4207:  # PTRACE_SEIZE, PTRACE_INTERRUPT
+    assert ctypes.CDLL(None).ptrace(request, thread, None, None) == 0
+print(os.getpid(), flush=True)
+while not (task := subprocess.run(["pgrep", "-x", "gantryd-task"], capture_output=True).stdout.split()):
+    pass
+while not os.path.exists(f"/var/lib/lxc/{sys.argv[1]}/config"):
+    os.kill(int(task[0]), 0)
+os.kill(int(task[0]), signal.SIGKILL)
+time.sleep(3)"""
+TAKEN = {f"taken{number}": number for number in (701, 702)}
+
 
 def volumes(site, node="node2"):
     return site.lab.sh("find /var/lib/libvirt/images /srv/btrfs -type f -path '*/vm-100-disk*' | sort",
@@ -166,6 +180,18 @@ def console_page(lab, site):
         lib.until(lambda: site.copies("web")["node2"]["every"] == 1, "its interval is changed")
 
 
+def killed_takeovers(lab, site):
+    """The task's recovery can end before the driver has reported the guest."""
+    for name, number in TAKEN.items():
+        killer = lab.popen("run", "node3", "python3", "-c", KILL, name, stdout=subprocess.PIPE)
+        pid = int(killer.stdout.readline())
+        task = site.call("node3", "guest.take", guest=name, confirm="node1")["task"]
+        lib.note(site.call("node3", "task.wait", task=task)["error"] or "the kill came too late")
+        lab.try_run("kill", pid, node="node3")
+        same("a guest has its number when its takeover ends", [f"ct/{number}"],
+             [one["id"] for one in site.call("node3", "guest.list")["guests"] if one["name"] == name])
+
+
 def too_old(lab, site):
     site.run("node1", "replica set web --every 1s --max-loss 2s")
     lab.sh("chattr +i /var/lib/gantry/replicas", node="node2")
@@ -173,6 +199,7 @@ def too_old(lab, site):
     becomes("and is listed as late", {("node1", "node2"): "late"}, lambda: site.states("web"))
     lib.until(lambda: site.copies("web")["node2"]["age"] > 6, "it ages")
     site.power_off("node1")
+    killed_takeovers(lab, site)
     lab.sh("chattr -i /var/lib/gantry/replicas", node="node2")
     told = site.attempt("node3", "guest recover node1 --confirm node1")
     holds("no more is lost than the rule allows", "a replica that is within its --max-loss", told.stdout + told.stderr)
@@ -191,6 +218,9 @@ def test(lab):
     files = belongings(lab, site)
     migration_after_removal(lab, site)
     console_page(lab, site)
+    for name, number in TAKEN.items():
+        site.run("node1", f"guest create ct {name} --number {number} {site.on_btrfs}")
+        site.run("node1", f"replica add {name} node3 --every 1h")
     too_old(lab, site)
     same("UEFI variables and TPM state have come along", ["newer"] * len(files),
          lab.run("cat", *files, node="node2").split())

@@ -467,10 +467,15 @@ void guest_complete_pending_waits(GPtrArray *waits, const char *native)
     }
 }
 
-/* Looks up the native identifier in the cluster store, which has a new guest before the guest
- * table does. */
-static char *find_guest_uuid_or_path_in_store(const GuestTable *table, const char *id)
+/* Returns the native identifier of a guest that the table may be about to get, or NULL. The
+ * store has a new guest under this node, but an arriving one still under its old node. */
+static char *find_expected_uuid_or_path(const GuestTable *table, const char *id)
 {
+    const GuestVmidClaim *claim =
+        guest_vmid_claim_find(table->documents, guest_number_in_id(id));
+    if (claim && claim->visiting)
+        return g_strdup(claim->native);
+
     g_autoptr(json_t) guest = guest_documents_find(table->documents, guest_number_in_id(id));
     gboolean here =
         guest && g_str_equal(wire_get_string(guest, "node", ""), table->agent->node);
@@ -483,7 +488,7 @@ gboolean guest_table_refresh_async(GuestTable *table, const char *id,
 {
     const Guest *guest = guest_table_find(table, id);
     g_autofree char *native =
-        guest ? g_strdup(guest->summary->native) : find_guest_uuid_or_path_in_store(table, id);
+        guest ? g_strdup(guest->summary->native) : find_expected_uuid_or_path(table, id);
     if (!native)
         return FALSE;
 
