@@ -6,6 +6,9 @@
 #include "tui/command/output.h"
 #include "tui/command/steps.h"
 
+/* A Ceph in trouble can take the agent over two minutes, and its own poll may come first. */
+enum { STATUS_DEADLINE = 300000 /* ms */ };
+
 static void print_list(const CommandContext *cmd, const char *method, const char *key,
                        const json_t *rows)
 {
@@ -17,9 +20,17 @@ static void print_list(const CommandContext *cmd, const char *method, const char
 
 gboolean command_ceph_status(const CommandContext *cmd, GError **error)
 {
-    g_autoptr(json_t) answer = command_call_method(cmd, NULL, error);
-    if (!answer || !command_is_human_output(cmd))
-        return answer && command_print_result(cmd, answer);
+    Connection *connection = command_find_connection(cmd, error);
+    if (!connection)
+        return FALSE;
+
+    json_t *params = command_params_for_method(cmd, cmd->method);
+    g_autoptr(json_t) answer =
+        client_call(cmd->client, connection, cmd->method->name, params, STATUS_DEADLINE, error);
+    if (!answer)
+        return FALSE;
+    if (!command_is_human_output(cmd))
+        return command_print_result(cmd, answer);
 
     const CephStatusResult status = ceph_status_result(answer);
     g_autofree char *used = size_format((guint64)status.used);
