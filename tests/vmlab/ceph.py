@@ -34,7 +34,7 @@ def is_healthy(what):
     same("each node runs the units of its daemons", ["ceph-mgr ceph-mon ceph-osd"] * 3,
          everywhere("systemctl list-units --plain --no-legend --state=running 'ceph-*@*' | cut -d@ -f1 | sort | xargs"))
     same("no daemon has filed a crash report", [""] * 3, everywhere("find /var/lib/ceph/crash -name meta"))
-    same("no unit of Ceph has failed", [""] * 3, everywhere("systemctl --failed --plain --no-legend 'ceph*'"))
+    same("no unit of Ceph has failed", [""] * 3, everywhere("systemctl list-units --failed --no-legend 'ceph*' 2>&1"))
 
 
 def init(_):
