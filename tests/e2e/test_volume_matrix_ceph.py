@@ -10,6 +10,8 @@ from making import media
 
 def walk(site):
     volume_matrix.walk(site, ("rbd",))
+    lib.same("a clone's snapshot of its source is not taken for a change from outside", [],
+             [one["text"] for one in site.rpc.call("event.list", limit=1000)["events"] if "outside of" in one["text"]])
     volume_matrix.many_clones(site, "rbd")
 
 

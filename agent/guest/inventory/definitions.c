@@ -9,6 +9,8 @@
 #include "agent/guest/inventory/guests_private.h"
 #include "agent/guest/inventory/settings.h"
 #include "agent/guest/timeline/record.h"
+#include "agent/task/engine.h"
+#include "agent/task/manager.h"
 #include "backend/base/each.h"
 #include "backend/base/error.h"
 #include "backend/base/text.h"
@@ -22,6 +24,7 @@ typedef struct {
     GuestTable *table;
     const GuestDriver *driver;
     char *native, *name, *actor;
+    char *holder;  /* ID of the last task that had the guest locked at a change; or NULL */
     json_t *cause; /* of the latest change, for the timeline; or NULL */
     int number;
     guint64 hash;             /* hash of the definition, as reported by the driver */
@@ -38,6 +41,7 @@ static void guest_definition_free(gpointer data)
     g_free(definition->native);
     g_free(definition->name);
     g_free(definition->actor);
+    g_free(definition->holder);
     json_decref(definition->cause);
     g_free(definition);
 }
@@ -267,6 +271,30 @@ static void sync_definition_if_changed(Definition *definition)
 
 /* ---- the table of definitions ---- */
 
+/* A task of another guest can change this one: a clone takes a snapshot of its running source.
+ * Returns the owner of such a task, or NULL. Its last change may be reported after its end. */
+static const char *find_owner_of_holder(Definition *definition, const char *id)
+{
+    const TaskManager *tasks = definition->table->agent->tasks;
+    const TaskEngine *engine = tasks ? task_manager_get_engine(tasks) : NULL;
+    if (!engine)
+        return NULL;
+
+    const TaskInfo *task = task_engine_find_by_object(engine, id);
+    if (task) {
+        text_replace_with_copy(&definition->holder, task->id);
+        return task->owner;
+    }
+    if (!definition->holder)
+        return NULL;
+
+    task = task_engine_find_task_info(engine, definition->holder);
+    const double now = (double)g_get_real_time() / G_USEC_PER_SEC;
+    if (!task || now - task->ended > GUEST_SETTLE_MS / 1000.0)
+        return NULL;
+    return task->owner;
+}
+
 void guest_definitions_update(GuestTable *table, const Guest *guest, const char *actor)
 {
     const GuestSummary *summary = guest->summary;
@@ -281,6 +309,8 @@ void guest_definitions_update(GuestTable *table, const Guest *guest, const char 
         hash_stored_guest_definition(definition, guest->number);
     definition->number = guest->number;
     text_replace_with_copy(&definition->name, summary->name);
+    if (!actor && definition->hash != summary->definition)
+        actor = find_owner_of_holder(definition, guest->id);
     if (actor && definition->hash != summary->definition)
         text_replace_with_copy(&definition->actor, actor);
     if (definition->hash != summary->definition)
