@@ -1,6 +1,7 @@
 #include "agent/replication/child.h"
 
 #include "agent/core/helper.h"
+#include "agent/replication/handover.h"
 #include "agent/replication/lock.h"
 #include "agent/replication/lost_disks.h"
 #include "agent/replication/receive.h"
@@ -137,19 +138,42 @@ static gboolean disown_volumes(ReplicaContext *site, GError **error)
     return replica_record_write_local(site, &record, error);
 }
 
+/* The replica that a migration leaves can be removed before this node has recorded the guest's
+ * old disks as that replica. They would then stay for ever. */
+static gboolean demote_if_migrated_away(ReplicaContext *site, GError **error)
+{
+    if (!replica_record(site->record).source || !replica_handover_exists(site))
+        return TRUE;
+
+    const ReplicaSyncPoint guest = replica_recorded_sync_point(site);
+    const GuestMigrationOps *mover = replica_driver_for_sync_point(guest)->mover;
+    GuestPresence here = {0};
+    if (!mover->probe_presence(&site->settings, guest.native, &here, error))
+        return FALSE;
+    if (here.defined || here.active)
+        return TRUE;
+
+    return replica_demote(site, error);
+}
+
 /* The agent chose the record from a scan that held no lock. A task may have replaced the record
  * since, or the scan may have seen only the first of its two files. */
-static gboolean delete_obsolete_replica(ReplicaContext *site, const char *obsolete_id,
+static gboolean delete_obsolete_replica(ReplicaContext *site, const ChildOrder *order,
                                         GError **error)
 {
+    const char *obsolete_id = order->obsolete_id;
     if (g_strcmp0(replica_record(site->record).id, obsolete_id) != 0)
         return wire_fail(error, WIRE_ERROR_BUSY,
                          "the replica state file of guest %d has changed since it was read",
                          site->number);
 
-    if (volume_records_keep_replica(site->settings.storages, obsolete_id) &&
-        !disown_volumes(site, error))
-        return FALSE;
+    if (volume_records_keep_replica(site->settings.storages, obsolete_id)) {
+        if (!disown_volumes(site, error))
+            return FALSE;
+    } else if (order->is_elsewhere) {
+        if (!demote_if_migrated_away(site, error))
+            return FALSE;
+    }
 
     return replica_delete_local(site, error);
 }
@@ -178,7 +202,7 @@ static gboolean run_replica_helper_command(const ChildOrder *order, ReplicaRun *
     if (g_strcmp0(order->act, "retire") == 0)
         return !replica_record(site.record).source || replica_demote(&site, error);
     if (g_strcmp0(order->act, "forget") == 0)
-        return delete_obsolete_replica(&site, order->obsolete_id, error);
+        return delete_obsolete_replica(&site, order, error);
 
     site.native = order->native;
     if (!order->node || !order->native || !guest_kind_from_name(order->kind, &site.kind))

@@ -11,11 +11,13 @@
 
 /* act: "send" to node; "receive" on descriptor 3, a listening socket; "retire" calls
  * replica_demote(); "forget" calls replica_delete_local(), if the record's ID is still
- * obsolete_id; "release" to node, with the params of replica.release: see lost_disks.h. */
+ * obsolete_id; "release" to node, with the params of replica.release: see lost_disks.h.
+ * is_elsewhere: the cluster lists the guest on another node. */
 /* clang-format off */
 #define CHILD_ORDER(X)                                                                       \
     X(STRING, act) X(INTEGER, number) X(STRING, kind) X(STRING, native) X(STRING, node)        \
-    X(JSON, document) X(JSON, settings) X(JSON, params) X(STRING, obsolete_id)
+    X(JSON, document) X(JSON, settings) X(JSON, params) X(STRING, obsolete_id)                 \
+    X(BOOLEAN, is_elsewhere)
 /* Result of a replication run, or a row of a task's result. busy: transient failure, retry. */
 #define RUN_REPORT(X)                                                                     \
     X(STRING, node) X(STRING, error) X(BOOLEAN, busy) X(INTEGER, bytes) X(INTEGER, ms)

@@ -27,6 +27,22 @@ void replica_handover_void(const ReplicaContext *site)
     (void)unlink(path);
 }
 
+static json_t *read_unless_void(const ReplicaContext *site)
+{
+    g_autofree char *path = handover_path(site);
+    g_autoptr(json_t) content = json_load_file(path, 0, NULL);
+    g_autofree char *token = io_read_text(REPLICA_RUN "/%d.rest", site->number);
+    if (!token || g_strcmp0(token, replica_handover(content).token) != 0)
+        return NULL;
+    return g_steal_pointer(&content);
+}
+
+gboolean replica_handover_exists(const ReplicaContext *site)
+{
+    g_autoptr(json_t) content = read_unless_void(site);
+    return content != NULL;
+}
+
 json_t *replica_handover_read(const ReplicaContext *site)
 {
     /* After a failover the copy is `kept`. */
@@ -34,15 +50,12 @@ json_t *replica_handover_read(const ReplicaContext *site)
     if (!replica_copy_is_in_state(copy, REPLICA_NEW))
         return NULL;
 
-    g_autofree char *path = handover_path(site);
-    g_autoptr(json_t) content = json_load_file(path, 0, NULL);
-    const ReplicaHandover handover = replica_handover(content);
-    g_autofree char *token = io_read_text(REPLICA_RUN "/%d.rest", site->number);
-    if (!token || g_strcmp0(token, handover.token) != 0)
+    g_autoptr(json_t) content = read_unless_void(site);
+    if (!content)
         return NULL;
 
     /* These stamps are this node's, and must never match those of the new source. */
-    JSON_EACH (disk, replica_sync_point(handover.moment).disks)
+    JSON_EACH (disk, replica_sync_point(replica_handover(content).moment).disks)
         (void)json_object_del(disk, "stamp");
     return g_steal_pointer(&content);
 }

@@ -16,6 +16,8 @@ WIRE_STRUCT(ReplicaHandover, replica_handover, REPLICA_HANDOVER)
  */
 void replica_handover_save(const ReplicaContext *site, const ReplicaHandover *handover);
 void replica_handover_void(const ReplicaContext *site);
+/* Returns whether there is one that nothing has voided. Its migration may have failed. */
+gboolean replica_handover_exists(const ReplicaContext *site);
 /* Returns a ReplicaHandover as a new object, or NULL unless the guest left by that migration.
  */
 json_t *replica_handover_read(const ReplicaContext *site);

@@ -445,16 +445,16 @@ gboolean replica_manager_is_deleting(const ReplicaManager *manager, int number)
     const Entry *entry = g_hash_table_lookup(manager->entries, GINT_TO_POINTER(number));
     if (!entry || !entry->holding || entry->has_cleanup_failed)
         return FALSE;
-    if (replica_holding(entry->holding).source)
-        return FALSE;
     return is_holding_obsolete(entry) && cluster_manager_corosync_conf(manager->agent->cluster);
 }
 
 /* Retires or removes a local replica that is out of date. A node that has left its cluster
- * keeps its replicas, which may be the only remaining copies. */
-static void clean_up_obsolete_replica(Entry *entry, gboolean owns_guest)
+ * keeps its replicas, which may be the only remaining copies. home: the guest's node, or NULL.
+ */
+static void clean_up_obsolete_replica(Entry *entry, const char *home)
 {
     Agent *agent = entry->manager->agent;
+    const gboolean owns_guest = g_strcmp0(home, agent->node) == 0;
     const ReplicaHolding holding = replica_holding(entry->holding);
     const ReplicaDocument document = replica_document(entry->document);
     gboolean has_copy = replica_document_find_copy(entry->document, agent->node).state != NULL;
@@ -471,7 +471,8 @@ static void clean_up_obsolete_replica(Entry *entry, gboolean owns_guest)
     if (retires && !entry->retired)
         entry->retired = g_strdup(holding.native);
     const ChildOrder order = {is_over ? "forget" : "retire", entry->number,
-                              .document = entry->document, .obsolete_id = holding.id};
+                              .document = entry->document, .obsolete_id = holding.id,
+                              .is_elsewhere = home && !owns_guest};
     if (retires ||
         (is_over && (holding.source || cluster_manager_corosync_conf(agent->cluster))))
         entry->child =
@@ -550,7 +551,7 @@ static void reconcile_replica(Entry *entry, gboolean knows_holding, GArray *due_
 
     if (knows_holding) {
         reset_replica_state_if_needed(entry);
-        clean_up_obsolete_replica(entry, owns_guest);
+        clean_up_obsolete_replica(entry, wire_get_string(owner, "node", NULL));
     }
 
     if (!document.id)

@@ -153,21 +153,38 @@ def belongings(lab, site):
     return files
 
 
+def hold_lock(lab, node):
+    """Until the returned file is closed."""
+    holder = lab.popen("run", node, "python3", "-c", HOLD, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+    holder.stdout.readline()
+    return holder.stdin
+
+
 def migration_after_removal(lab, site):
     site.run("node1", "guest create vm mover --number 700 --memory 64M --disk 8M --storage local --node node1")
     site.run("node1", "replica add mover node2 --every 1h")
     site.await_state("node1", "mover", "stopped")
-    holder = lab.popen("run", "node2", "python3", "-c", HOLD, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
-    holder.stdout.readline()
-
-    site.run("node1", "replica rm mover node2")
-    task = site.call("node1", "guest.migrate", guest="mover", node="node2", with_disks=True)["task"]
-    becomes("a migration waits until its target has deleted a removed replica", True,
-            lambda: "waiting for the removed replica" in str(site.call("node1", "task.show", task=task)))
-    holder.stdin.close()
+    with hold_lock(lab, "node2"):
+        site.run("node1", "replica rm mover node2")
+        task = site.call("node1", "guest.migrate", guest="mover", node="node2", with_disks=True)["task"]
+        becomes("a migration waits until its target has deleted a removed replica", True,
+                lambda: "waiting for the removed replica" in str(site.call("node1", "task.show", task=task)))
     same("and then copies the guest", "done", site.call("node1", "task.wait", task=task)["state"])
     lib.succeeds("which starts there", site.attempt("node2", "guest start mover"))
     site.run("node2", "guest stop mover")
+
+
+def removal_after_migration(lab, site):
+    site.run("node2", "replica add mover node1 --every 1h")
+    disk, = site.disks("node2", "mover").values()
+    with hold_lock(lab, "node2"):
+        site.run("node2", "guest migrate mover node1 --yes")
+        site.run("node1", "replica rm mover node2")
+        lib.until(lambda: not site.copies("mover", "node2"), "node2 knows")
+    becomes("a replica that is removed just after a migration left it is deleted", 1,
+            lambda: lab.try_run("test", "-e", disk, node="node2").returncode)
+    lib.succeeds("the guest keeps its own disk", lab.try_run("test", "-e", disk))
+    site.run("node1", "guest delete mover --confirm mover --all-disks")
 
 
 def console_page(lab, site):
@@ -217,6 +234,7 @@ def test(lab):
     digests = streams(site)
     files = belongings(lab, site)
     migration_after_removal(lab, site)
+    removal_after_migration(lab, site)
     console_page(lab, site)
     for name, number in TAKEN.items():
         site.run("node1", f"guest create ct {name} --number {number} {site.on_btrfs}")
