@@ -7,16 +7,30 @@ import shlex
 
 NODES = ["node1", "node2", "node3"]
 REFILL_BUSYBOX = "find /var/lib/libvirt/images -type f -name busybox -exec cp $(command -v busybox) {} ';'"
+EMPTY_BUSYBOX = "find /var/lib/libvirt/images -type f -name busybox -exec truncate -s 0 {} +"
+# Makes the OCI image /tmp/app.tar.
+APP_IMAGE = """
+set -e; umask 022; cd /tmp
+mkdir -p app/bin app/srv; cp "$(command -v busybox)" app/bin; echo precious >app/srv/data
+tar -C app -cf layer.tar .
+umoci init --layout oci; umoci new --image oci:1; umoci raw add-layer --image oci:1 layer.tar
+umoci config --image oci:1 --config.env WORD=kept --config.entrypoint /bin/busybox --config.cmd sh --config.cmd=-c \
+    --config.cmd 'echo $WORD >/srv/word; exec /bin/busybox sleep 9999'
+skopeo copy -q oci:oci:1 oci-archive:app.tar
+"""
 # Gantry's own sentences, which may be reworded. Their presence still counts.
-WORDING = {"doing", "error", "help", "message", "outcome", "problem", "reason", "remarks", "takes", "title", "warning"}
+WORDING = {"doing", "error", "help", "message", "obstacle", "outcome", "problem", "reason", "remarks", "takes", "title",
+           "warning"}
 # What is measured or derived at the time of the question. Its presence and type still count.
 MOMENTARY = {"age", "agent", "allocation", "available", "bytes", "changed", "cpus", "digest", "disk_used", "free",
              "kvm", "log_size", "memory", "modified", "ms", "next", "progress", "total", "used", "volumes"}
 # The texts of events and failed tasks are stored, so they must come back unchanged.
 MOMENTARY |= WORDING - {"error", "message"}
+# Trends since the agent started. They may be absent too.
+TRENDS = {"full_at", "growth"}
 # Fields that are there only on some machines, only once they are measured, or only when something is wrong.
 CIRCUMSTANTIAL = re.compile(r"\.(psi_\w+|\w*reason|cpu_model|physical_cores|sockets|system|time_\w+|\w*updates|"
-                            r"reboot_needed|disk_read|disk_write|cpu_hour|cpu_peak|clock_\w*ms) "
+                            r"reboot_needed|disk_read|disk_write|cpu_hour|cpu_peak|clock_\w*ms|full_at|growth) "
                             r"|^\.(disks|disk_rates|filesystems)\[|^\.unreachable_addresses\.fe80")
 
 
@@ -34,6 +48,14 @@ def ask(lab, line):
     except ValueError:
         answer = None
     return ended.returncode, answer, ended.stdout + ended.stderr
+
+
+def must(lab, line):
+    """The JSON of a command that has to succeed."""
+    status, answer, said = ask(lab, line)
+    if status:
+        raise AssertionError(f"{line}: {said}")
+    return answer
 
 
 def fields(value, path=""):
@@ -56,7 +78,8 @@ def distance(lacks):
 def missing(recorded, present, path="", momentary=MOMENTARY):
     """Where the present answer lacks something of the recorded one. It may have more members and rows."""
     if isinstance(recorded, dict) and isinstance(present, dict):
-        return [lack for key, item in recorded.items() if key not in momentary or key not in present
+        return [lack for key, item in recorded.items()
+                if key not in TRENDS and (key not in momentary or key not in present)
                 for lack in missing(item, present.get(key, "(absent)"), f"{path}.{key}", momentary)]
     if isinstance(recorded, list) and isinstance(present, list):
         nearest = (min((missing(item, other, f"{path}[]", momentary) for other in present), key=distance,

@@ -50,6 +50,11 @@ def refused_options(programs):
     return refused
 
 
+def refusal_of_answers(gantry, path):
+    ended = subprocess.run([gantry, "installer", "check", path], capture_output=True, text=True, check=False)
+    return [f"status {ended.returncode}", *ended.stderr.splitlines()] if ended.returncode else []
+
+
 def main(surface, gantry, gantryd):
     present = set(subprocess.run([surface], capture_output=True, text=True, check=True).stdout.splitlines())
     limits, excepted = ranges(present), set(lines(HERE / "exceptions.txt"))
@@ -63,6 +68,8 @@ def main(surface, gantry, gantryd):
     for path in sorted(HERE.glob("*/tables.txt")):
         results[f"piped tables have the columns of {path.parent.name}; a new one needs .since"] = tables.changed(
             lines(path), tables.declared(surface), path.parent.name)
+    for path in sorted(HERE.glob("*/installer-*.yaml")):
+        results[f"the installer takes {path.relative_to(HERE)}"] = refusal_of_answers(gantry, path)
     results["each exception is still one"] = sorted(
         fact for fact in excepted if " requires " not in fact and holds(fact, present, limits))
     for number, (what, broken) in enumerate(results.items(), 1):

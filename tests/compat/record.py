@@ -1,8 +1,10 @@
 #!/usr/bin/python3
-"""record.py TREE NAME data|script - keep in NAME/ what the release that is built in TREE/build stores and answers.
+"""record.py TREE NAME PART - keep in NAME/ what the release that is built in TREE/build stores and answers.
 
-In that release's own lab it fills a cluster of three, or runs script.py. Run once for each release; see README.md.
+It works in that release's own lab. The part `data` fills a cluster of three; `script`, `states` and `bucket` run the
+module of that name. Run once for each release; see README.md.
 """
+import hashlib
 import json
 import os
 import pathlib
@@ -16,9 +18,12 @@ HERE = pathlib.Path(__file__).resolve().parent
 TREE, NAME, PART = os.path.realpath(sys.argv[1]), sys.argv[2], sys.argv[3]
 os.environ["BUILD"] = f"{TREE}/build"
 sys.path.insert(0, str(HERE.parent / "e2e"))
+import bucket  # noqa: E402
 import lib  # noqa: E402
+import live_restore  # noqa: E402
 import script  # noqa: E402
-from answers import NODES, REFILL_BUSYBOX, ask, fields  # noqa: E402
+import states  # noqa: E402
+from answers import APP_IMAGE, EMPTY_BUSYBOX, NODES, REFILL_BUSYBOX, ask, fields, must  # noqa: E402
 
 lib.LAB_COMMAND = f"{TREE}/tests/lab/lab"
 
@@ -52,13 +57,7 @@ MEDIA = """
 set -e; umask 022; cd /tmp
 ssh-keygen -q -t ed25519 -N '' -C recorded -f key
 install -D -m 644 root.tar.gz /var/lib/libvirt/images/template/cache/root.tar.gz
-mkdir -p app/bin app/srv; cp "$(command -v busybox)" app/bin; echo precious >app/srv/data
-tar -C app -cf layer.tar .
-umoci init --layout oci; umoci new --image oci:1; umoci raw add-layer --image oci:1 layer.tar
-umoci config --image oci:1 --config.env WORD=kept --config.entrypoint /bin/busybox --config.cmd sh --config.cmd=-c \
-    --config.cmd 'echo $WORD >/srv/word; exec /bin/busybox sleep 9999'
-skopeo copy -q oci:oci:1 oci-archive:app.tar
-"""
+""" + APP_IMAGE
 
 # A line that begins with + needs 0.1.0, one with ++ needs 0.2.0, and so on.
 FILL = """
@@ -125,6 +124,20 @@ cluster settings --description 'a small cluster' --move-bandwidth 50 --drain-par
 +++guest create vm taker --number 152 --memory 32M --disk 0 --node node1
 +++guest disk-detach giver sda
 +++guest disk-attach taker local:images/vm-151-disk-0.qcow2
+++++guest create ct service --template /tmp/app.tar --storage local --bridge none --node node1 --volume /srv:16M
+++++guest set service --env 'WORD=a, "b"' --workdir /srv --stop-signal SIGKILL --restart on-failure --run-as 0:44
+++++guest set service --command "sh -c 'echo $WORD $PWD $(/bin/busybox id -g) >>starts; exec /bin/busybox sleep 9999'"
+++++guest start service
+++++guest exec service -- /bin/busybox sh -c 'until [ -s /srv/starts ]; do /bin/busybox sleep 0.1; done'
+++++guest stop service
+++++guest create vm diary --memory 32M --disk 8M --storage common --node node2
+++++guest set diary --memory 48M
+++++guest migrate diary node1 --yes
+++++guest autostart diary false --without-quorum
+++++guest snapshot diary mine
+++++snapshot protect diary mine
+++++snapshot job-add often 03:15 --guests diary --keep-last 1 --max-used 100 --expendable
+++++snapshot job-run often
 -H node3 node drain node3 --targets node2 --yes
 """
 # Answers that must come again, value for value.
@@ -170,6 +183,14 @@ guest definition box
 +++guest fields imaged
 +++@ben backup ls
 +++@ben token ls
+++++guest definition service
+++++guest spec service
+++++snapshot jobs
+++++snapshot ls
+++++guest snapshots diary
+++++guest history diary
+++++guest history tiny
+++++@ben guest history rented
 """
 # A program, run afterwards: each line must end with the same status and the same fields.
 PROGRAM = """
@@ -223,6 +244,9 @@ role remove rita
 +++guest disk-resize imaged / 24M
 +++guest start app
 +++user rm anna
+++++guest start service
+++++snapshot job-set often --keep-last 1
+++++guest tune web --plan
 """
 KEPT = ["etc/corosync/authkey", "etc/corosync/corosync.conf", "etc/gantry/gantryd.yaml", "etc/gantry/secret.key",
         "etc/libvirt/qemu", "etc/libvirt/libvirtd.conf", "etc/subuid", "etc/subgid", "var/lib/corosync",
@@ -230,15 +254,12 @@ KEPT = ["etc/corosync/authkey", "etc/corosync/corosync.conf", "etc/gantry/gantry
 
 
 def commands(text):
-    too_new = {"preview": ("+",), "0.1.0": ("++",), "0.2.0": ("+++",)}.get(NAME, ())
+    too_new = {"preview": ("+",), "0.1.0": ("++",), "0.2.0": ("+++",), "0.3.0": ("++++",)}.get(NAME, ())
     return [line.lstrip("+") for line in text.strip().splitlines() if not line.startswith(too_new)]
 
 
-def must(lab, line):
-    status, answer, said = ask(lab, line)
-    if status:
-        raise lib.Failed(f"{line}: {said}")
-    return answer
+def save(name, value):
+    (HERE / NAME / name).write_text(json.dumps(value, indent=1, ensure_ascii=False) + "\n")
 
 
 def fill(lab):
@@ -251,10 +272,34 @@ def fill(lab):
         lab.sh(MEDIA)
     for line in commands(FILL):
         must(lab, line)
+    if "snapshot jobs" in commands(SAME):
+        lib.until(lambda: len(must(lab, "guest snapshots diary")) == 2, "the job has taken a snapshot")
+        lib.until(lambda: must(lab, "snapshot jobs")[0]["state"] not in (None, "running"), "the job has ended")
+    lab.rpc().await_tasks()
     load = must(lab, "node history hour")["series"]["load"][:-1]
     lab.agent_restart()  # which writes the history
     lib.until(lambda: must(lab, "cluster status").get("members") == len(NODES), "the cluster is whole")
     return [f"{value:.2f}" for value in load if value is not None]
+
+
+class SmallVm(live_restore.Vm):
+    def content(self, mebibytes):
+        return b"".join(bytes([at]) * (1 << 20) for at in range(mebibytes))
+
+
+def interrupt_live_restore(lab):
+    """Leaves a VM whose writes are in an overlay, and whose other data is mostly still in its backup."""
+    rpc = lab.rpc()
+    vm = SmallVm(lab, rpc, "halfway", sizes=(61,))
+    lab.sh(f"cd {live_restore.IMAGES}; : >halfway-vda.raw; truncate -s 61M halfway-vda.raw")
+    lib.done("a live restore begins", rpc, "backup.restore", **vm.begin())
+    vm.write()
+
+    rpc.call("task.cancel", task=lib.until(lambda: live_restore.copying_task(rpc, vm.name), "the disk is being copied"))
+    rpc.await_tasks()
+    must(lab, "guest stop halfway")
+    lib.same("it leaves its record and its overlay", 2, len(live_restore.leftovers(lab)))
+    return vm
 
 
 def pack(lab, target):
@@ -262,7 +307,7 @@ def pack(lab, target):
     with tempfile.TemporaryDirectory() as directory:
         for node in NODES:
             lab.fault("stop", "gantryd", node)
-        lab.sh("find /var/lib/libvirt/images -type f -name busybox -exec truncate -s 0 {} +")
+        lab.sh(EMPTY_BUSYBOX)
         for node, paths in [(node, KEPT) for node in NODES] + [("node1", ["srv/shared"])]:
             ended = lab.try_run("tar", "-C", "/", "-c", "--sparse", "--numeric-owner", "--ignore-failed-read", *paths,
                                 node=node, text=False)
@@ -277,7 +322,18 @@ def record_script(lab):
     steps = script.run(lab, script.commands(NAME))
     for step in steps:
         lib.note(f"{step['status']} {step['command']} {step.pop('said')}")
-    (HERE / NAME / "script.json").write_text(json.dumps(steps, indent=1, ensure_ascii=False) + "\n")
+    save("script.json", steps)
+
+
+def record_states(lab):
+    steps = [states.run(lab, line) for line in states.commands(NAME)]
+    for step in steps:
+        lib.note(f"{step['command']}\n{step.pop('said')}")
+    save("states.json", steps)
+
+
+def record_bucket(lab):
+    save("bucket.json", bucket.record(lab, HERE / NAME / "bucket.tar.xz"))
 
 
 def record_data(lab):
@@ -285,7 +341,12 @@ def record_data(lab):
     load = fill(lab)
     same = {line: must(lab, line) for line in commands(SAME)}
     same["audit ls"] = [entry for entry in same["audit ls"] if "id" in entry]  # without the store's copies
+    restoring = interrupt_live_restore(lab) if "snapshot jobs" in same else None
     pack(lab, target / "data")
+    if restoring:
+        restoring.finish(lab.rpc())
+        restoring.verify(lab.rpc())
+
     program = []
     for line in commands(PROGRAM):
         status, answer, said = ask(lab, line)
@@ -293,12 +354,13 @@ def record_data(lab):
         program.append({"command": line, "status": status, "fields": sorted(fields(answer))})
     recorded = {"time": int(time.time()), "network": int(lab("addr", "node1").split(".")[2]), "load": load,
                 "same": same, "program": program}
-    (target / "answers.json").write_text(json.dumps(recorded, indent=1, ensure_ascii=False) + "\n")
+    if restoring:
+        recorded["live_restore"] = {"backup": restoring.backup, "md5": hashlib.md5(restoring.disks["vda"]).hexdigest()}
+    save("answers.json", recorded)
     lib.check(f"{NAME} is recorded", subprocess.run(["xz", "-t", target / "data.tar.xz"], check=False).returncode == 0)
 
 
 (HERE / NAME).mkdir(exist_ok=True)
-if PART == "script":
-    lib.run(record_script)
-else:
-    lib.run(record_data, nodes=3, cluster=True)
+record, nodes = {"data": (record_data, 3), "script": (record_script, 1), "states": (record_states, 2),
+                 "bucket": (record_bucket, 1)}[PART]
+lib.run(record, nodes=nodes, cluster=nodes > 1)

@@ -10,7 +10,7 @@ from xml.etree import ElementTree
 import lib
 import making
 import proxmox
-from answers import WORDING, missing
+from answers import APP_IMAGE, WORDING, missing
 
 PRELUDE = r"""
 get() { pvesh get "$@" --output-format json; }
@@ -63,7 +63,7 @@ small='--memory 32M --disk 8M --storage local'
 images=/var/lib/libvirt/images/images
 sdn=/cluster/sdn
 """
-# A line that begins with + needs 0.2.0, and one with ++ needs 0.3.0.
+# A line that begins with + needs 0.2.0, one with ++ needs 0.3.0, and so on.
 SCRIPT = """
 quietly gantry storage add zeta dir --path /srv/shared --content images,rootdir,backup
 quietly qm create 310 --scsi0 local:1 --net0 virtio,bridge=vmbr0
@@ -271,6 +271,32 @@ qm status 310
 ++ct imaged
 ++pct config 520
 ++quietly gantry guest rollback night a --old-settings && pct config 511 | grep -Eo '(bridge|ip)=[^,]*'
+# Applications.
++++quietly gantry ct create app --number 530 --template /tmp/app.tar --bridge none --env WORD=mine --volume /srv:16M
++++quietly gantry guest set app --restart on-failure --workdir /srv --stop-signal SIGKILL
++++quietly gantry guest set app --command "sh -c 'echo word: \\$WORD; exec /bin/busybox sleep 9999'"
++++ct app
++++pct config 530
++++quietly gantry guest start app && until gantry guest logs app | grep word:; do sleep 0.2; done
++++gantry guest exec app -- /bin/busybox sh -c 'echo $WORD; /bin/busybox cat /srv/data'
++++quietly gantry guest stop app && code guest update app --template /tmp/app.tar --plan
++++quietly gantry guest clone app app2 --number 531 && pct config 531 | grep -E '^(env|mp0)'
+# Snapshot jobs, a guest's history, a live restore and a full host name.
++++quietly gantry guest create vm diary --number 532 $small && quietly gantry guest set diary --memory 48M
++++gantry -o json guest history diary --kind change | jq 'map({kind, changes, undo})'
++++heads gantry guest history diary
++++quietly gantry snapshot job-add often yearly --guests diary --keep-last 1 --max-used 100
++++heads gantry snapshot jobs
++++quietly gantry snapshot job-run often && until gantry snapshot jobs | grep -qwE 'done|failed'; do sleep 0.2; done
++++count auto-often- gantry snapshot ls diary
++++quietly gantry backup run diary --storage zeta
++++code backup restore "$(backup_of diary)" --storage zeta --over diary
++++code backup restore "$(backup_of diary)" --storage zeta --over diary --drop-snapshots
++++count auto-often- gantry snapshot ls diary
++++quietly gantry snapshot job-remove often
++++quietly gantry backup restore "$(backup_of diary)" --storage zeta --live --name quick && virsh -q domstate quick
++++quietly gantry ct create named --number 533 --template local:busybox.tar.gz --searchdomain example.org --start
++++pct exec 533 -- grep named /etc/hosts
 """
 
 MASKS = [(r"\b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b", "UUID"),
@@ -289,7 +315,7 @@ MEASURED = re.compile("avail|available|cpu|cpuinfo|created|ctime|disk|diskread|d
 
 
 def commands(release):
-    skipped = ("#", *{"0.1.0": ["+"], "0.2.0": ["++"]}.get(release, []))
+    skipped = ("#", *{"0.1.0": ["+"], "0.2.0": ["++"], "0.3.0": ["+++"]}.get(release, []))
     return [line.lstrip("+") for line in SCRIPT.strip().splitlines() if not line.startswith(skipped)]
 
 
@@ -300,6 +326,8 @@ def run(lab, lines):
         lab.agent_restart()
     making.media(lab)
     shutil.copytree(f"{lib.HERE}/../lib", f"{lib.LAB_DIRECTORY}/shared/tools")  # a release's lab has its own tree
+    if any("app.tar" in line for line in lines):
+        lab.sh(APP_IMAGE)
     proxmox.serve(lab)
     lab.sh("gantry token add script --role admin >/root/token")
     steps = []

@@ -6,6 +6,7 @@ import sys
 
 import lib
 from lib import check, proves
+from releases import SETTING
 from terminal import Terminal
 
 COMPAT = pathlib.Path(lib.HERE).parent / "compat"
@@ -27,6 +28,11 @@ def compare(lab, release):
 
 def today(lab):
     lab.rpc().call("cluster.settings_set", compat="none")
+    compare(lab, "0.4.0")
+
+
+def upgraded_from_0_3(lab):
+    lab.rpc().call("cluster.settings_set", compat=SETTING["0.3.0"])
     compare(lab, "0.3.0")
 
 
@@ -40,4 +46,4 @@ def compat_0_2(lab):
         terminal.shows("POOL +GUEST")
 
 
-lib.run_cases([today, compat_0_2], prepare=printed_tables.make_guests)
+lib.run_cases([today, upgraded_from_0_3, compat_0_2], prepare=printed_tables.make_guests)

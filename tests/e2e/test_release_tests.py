@@ -20,7 +20,9 @@ TESTS = {"0.1.0": "proxmox_shell proxmox_https proxmox_guests create",
          "0.2.0": "proxmox_shell proxmox_https proxmox_guests create command_line proxmox_config proxmox_paths "
                   "proxmox_scripts",
          "0.3.0": "proxmox_shell proxmox_https proxmox_guests create command_line proxmox_config proxmox_paths "
-                  "proxmox_scripts proxmox_readback guest_parts"}
+                  "proxmox_scripts proxmox_readback guest_parts",
+         "0.4.0": "proxmox_shell proxmox_https proxmox_guests create command_line proxmox_config proxmox_paths "
+                  "proxmox_scripts proxmox_readback guest_parts guest_history guest_plans guest_snapshot_jobs"}
 # Runs an old test. Its lab stands for a cluster that was upgraded from that release, and gets that cluster's setting.
 # A refusal is judged by its code, since Gantry's messages may be reworded.
 LAUNCHER = """

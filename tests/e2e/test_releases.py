@@ -15,12 +15,14 @@ import tarfile
 import time
 
 import lib
+import live_restore
+from buckets import disk_sum
 from lib import check, eventually, same
 from releases import SETTING
 
 COMPAT = pathlib.Path(lib.HERE).parent / "compat"
 sys.path.insert(0, str(COMPAT))
-from answers import CIRCUMSTANTIAL, NODES, REFILL_BUSYBOX, Exceptions, ask, fields, missing  # noqa: E402
+from answers import CIRCUMSTANTIAL, NODES, REFILL_BUSYBOX, Exceptions, ask, fields, missing, must  # noqa: E402
 
 FAR_HOUR = f"{(time.localtime().tm_hour + 12) % 24:02}:"
 MOVE_TIMES = """
@@ -28,6 +30,8 @@ import json, re, sqlite3, sys
 with sqlite3.connect("/var/lib/gantry/store.db") as db:
     for path, content in db.execute("SELECT path, content FROM document WHERE path LIKE 'schedule/%'").fetchall():
         schedule = json.loads(content)
+        if "since" not in schedule:  # a node's last run
+            continue
         schedule.update(since=schedule["since"] + int(sys.argv[1]), when=re.sub("..:", sys.argv[2], schedule["when"]))
         db.execute("UPDATE document SET content = ? WHERE path = ?", [json.dumps(schedule).encode(), path])
 with sqlite3.connect("/var/lib/gantry/local.db") as db:
@@ -46,8 +50,9 @@ def moved(recorded, age):
     for line in ["event ls", "audit ls", "task ls"]:
         for row in recorded["same"][line]:
             row.update({key: row[key] + age for key in ["time", "created", "started", "ended"] if row.get(key)})
-    for row in recorded["same"].get("backup jobs", []) + recorded["same"].get("schedule ls", []):
-        row["when"] = re.sub("..:", FAR_HOUR, row["when"])
+    for line in ["backup jobs", "snapshot jobs", "schedule ls"]:
+        for row in recorded["same"].get(line, []):
+            row["when"] = re.sub("..:", FAR_HOUR, row["when"])
 
 
 def install(lab, release, networks, age):
@@ -164,6 +169,39 @@ def teams_and_images(lab, release, recorded):
                  lab.try_run("test", "-s", "/var/lib/libvirt/images/images/vm-150-disk-0.qcow2"))
 
 
+def unfinished_restore(lab, release, recorded):
+    rpc = lab.rpc()
+    lib.until(lambda: live_restore.copying_task(rpc, "halfway") or not live_restore.leftovers(lab),
+              "the agent resumes the live restore")
+    rpc.refusal(live_restore.RESUME, guest="halfway", bandwidth=0)  # unless it has ended
+    lib.becomes(f"{release}: an unfinished live restore ends", [], lambda: live_restore.leftovers(lab))
+    rpc.await_tasks()
+    same(f"{release}: with the backup's data and the VM's writes", recorded["md5"], disk_sum(lab, rpc, "halfway")[:32])
+    same(f"{release}: and releases its backup", False, live_restore.is_protected(rpc, recorded["backup"], "local"))
+
+
+def snapshots_of(lab, guest):
+    return {row["name"] for row in must(lab, f"guest snapshots {guest}")}
+
+
+def applications_and_histories(lab, release, recorded):
+    """What 0.4.0 was the first to store."""
+    lib.becomes(f"{release}: an application has its volume, and starts as it did", 'a, "b" /srv 44\n' * 2,
+                lambda: lab.try_gantry("guest", "exec", "service", "--", "/bin/busybox", "cat", "/srv/starts").stdout)
+
+    before = {row["name"] for row in recorded["same"]["guest snapshots diary"]}
+    must(lab, "snapshot job-run often")
+    lib.until(lambda: snapshots_of(lab, "diary") - before, "the job takes a snapshot")
+    lab.rpc().await_tasks()
+    after = snapshots_of(lab, "diary")
+    same(f"{release}: a snapshot job replaces its own old snapshot, and no other", (2, 2, {"mine"}),
+         (len(before), len(after), before & after))
+
+    undo = next(entry["undo"] for entry in must(lab, "guest history diary --kind change") if entry["node"] == "node2")
+    lib.done(f"{release}: a change that another node recorded is undone", lab.rpc(), undo["method"], **undo["params"])
+    same(f"{release}: to the old value", "32768 KiB", lab.dominfo("diary")["Max memory"])
+
+
 def stored_job(lab, release):
     def words():
         return next(job["params"]["guests"] for job in ask(lab, "backup jobs")[1] if job["name"] == "nightly")
@@ -194,8 +232,12 @@ def open_release(lab, release):
     same(f"{release.name}: the nodes keep a copy of their store if they have changed its form",
          [release.name == "preview"] * 3,
          [lab.try_run("test", "-s", "/var/lib/gantry/store.db.v2", node=node).returncode == 0 for node in NODES])
+    if "live_restore" in recorded:
+        unfinished_restore(lab, release.name, recorded["live_restore"])
     run_program(lab, release.name, recorded)
     commands_of_the_preview(lab, release.name)
+    if "snapshot jobs" in recorded["same"]:
+        applications_and_histories(lab, release.name, recorded)
     if "user ls" in recorded["same"]:
         teams_and_images(lab, release.name, recorded)
     if "backup keys" in recorded["same"]:

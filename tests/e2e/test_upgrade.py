@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
 # long: it builds the earlier releases
-"""test_upgrade.py - a cluster of three is upgraded node by node from 0.1.0 and the preview, while it works."""
+"""test_upgrade.py [RELEASE] - a cluster of three is upgraded node by node from a release, while it works."""
 import contextlib
 import json
 import subprocess
+import sys
 import threading
 
 import lib
@@ -139,13 +140,15 @@ def mixed(site):
             table = site.lab.command("ws", program, "-H", node, "guest", "ls")
             check(f"{site.name}: the {age} command lists all guests through {node}",
                   table.returncode == 0 and len(table.stdout.splitlines()) == 7, table)
-    same(f"{site.name}: node ls has each node's version", [site.version, "0.1.0", "0.1.0"],
+    old_version = "0.1.0" if site.preview else site.name
+    same(f"{site.name}: node ls has each node's version", [site.version, old_version, old_version],
          [row["agent"] for row in sorted(site.run(site.new, "node3", "node ls"), key=lambda row: row["id"])])
-    holds(f"{site.name}: a change of address waits for the old nodes", "node2 runs Gantry 0.1.0, which cannot",
-          site.lab.rpc().refusal("cluster.address", node="node1", link=1, address="192.0.2.1"))
-    holds(f"{site.name}: so does a job that they could not run",
-          "has no schedules" if site.preview else "would refuse every run",
-          site.attempt(site.new, "node1", "backup job-add other 03:00 --storage local --full-days 7").stderr)
+    if old_version == "0.1.0":
+        holds(f"{site.name}: a change of address waits for the old nodes", "node2 runs Gantry 0.1.0, which cannot",
+              site.lab.rpc().refusal("cluster.address", node="node1", link=1, address="192.0.2.1"))
+        holds(f"{site.name}: so does a job that they could not run",
+              "has no schedules" if site.preview else "would refuse every run",
+              site.attempt(site.new, "node1", "backup job-add other 03:00 --storage local --full-days 7").stderr)
     consoles(site)
     site.migrates("a running VM migrates from old to new", "roam", "node2", "node1")
     site.migrates("and one with its disk", "heavy", "node2", "node1", "--with-disks")
@@ -219,15 +222,15 @@ def afterwards(site):
     def newest():
         return max(row["id"] for row in site.run(site.new, "node1", "backup ls") if row["name"] == "stay2")
     last = newest()
-    check("0.1.0: the job goes on making backups", lib.eventually(lambda: newest() > last))
+    check(f"{site.name}: the job goes on making backups", lib.eventually(lambda: newest() > last))
     site.run(site.new, "node1", "schedule remove often")
     site.lab("fault", "off", "node3")
-    check("0.1.0: high availability still takes a lost node's guest over", lib.eventually(
+    check(f"{site.name}: high availability still takes a lost node's guest over", lib.eventually(
         lambda: "running" in (site.lab.domstate("stay3", "node1"), site.lab.domstate("stay3", "node2"))))
 
 
 def test(lab):
-    for name in ["0.1.0", "preview"]:  # test_upgrade_compat.py has 0.2.0
+    for name in sys.argv[1:] or ["0.4.0", "0.1.0", "preview"]:  # test_upgrade_compat.py has the others
         site = Site(lab, name)
         fill(site)
         upgrade(site)

@@ -322,6 +322,31 @@ static void test_doubtful_port_stops(void)
     }
 }
 
+/* ---- the answers of a release ---- */
+
+static void assert_released_answers(const char *name, const json_t *devices, const char *disk,
+                                    gint64 root_gib, const char *finish)
+{
+    g_autofree char *path =
+        g_build_filename(g_getenv("SOURCE_ROOT"), "tests/compat", name, NULL);
+    g_autoptr(GError) error = NULL;
+    g_autoptr(ConfNode) answers = conf_answers_load(path, &error);
+    g_assert_no_error(error);
+
+    InstallerDisks chosen = {0};
+    g_assert_true(installer_disks_from_answers(&chosen, devices, answers, NULL));
+    g_assert_cmpstr(chosen.disks[0].kname, ==, disk);
+    g_assert_cmpint(chosen.root_mib, ==, root_gib << 10);
+    g_assert_cmpstr(conf_string(answers, "finish"), ==, finish);
+}
+
+static void test_released_answers(void)
+{
+    g_autoptr(json_t) server = make_server(), small = make_small_machine();
+    assert_released_answers("0.4.0/installer-first.yaml", server, "sdd", 32, "poweroff");
+    assert_released_answers("0.4.0/installer-joining.yaml", small, "sdb", 25, "reboot");
+}
+
 /* ---- the medium ---- */
 
 static void test_boot_options(void)
@@ -358,6 +383,7 @@ int main(int argc, char **argv)
                     test_earlier_installation_is_noticed);
     g_test_add_func("/installer/network", test_network);
     g_test_add_func("/installer/doubtful-port-stops", test_doubtful_port_stops);
+    g_test_add_func("/installer/released-answers", test_released_answers);
     g_test_add_func("/installer/boot-options", test_boot_options);
     g_test_add_func("/installer/other-systems-are-refused", test_other_systems_are_refused);
     return g_test_run();
