@@ -46,38 +46,60 @@ static gboolean on_deadline(gpointer loop)
     return G_SOURCE_CONTINUE; /* the caller removes the timer */
 }
 
-/* The last field ends the line, without trailing spaces. */
-static void print_field(const char *text, const ModelField *field, bool last)
+/* Returns the column's heading, and then its cells. */
+static GPtrArray *format_column(const Model *model, ObjectKind kind, const ModelField *field,
+                                const GPtrArray *objects, guint rows)
 {
-    bool right = model_field_is_number(field);
-    g_autofree char *clean = text_sanitize(text);
-    int spaces = MAX(field->width - text_display_width(clean, true), 0);
-    printf("%*s%s%*s%s", right ? spaces : 0, "", clean, right || last ? 0 : spaces, "",
-           last ? "\n" : "  ");
+    GPtrArray *cells = g_ptr_array_new_with_free_func(g_free);
+    g_ptr_array_add(cells, g_strdup(field->title));
+
+    for (guint row = 0; row < rows; row++) {
+        char text[256];
+        if (kind == OBJECT_NODE && g_str_equal(field->name, "state"))
+            cell_format_node_state(objects->pdata[row], text, sizeof text);
+        else
+            model_field_format_value(model, field, objects->pdata[row], text, sizeof text);
+        g_ptr_array_add(cells, text_sanitize(text));
+    }
+    return cells;
+}
+
+/* The column grows to its longest cell. */
+static void append_column(GString **lines, const GPtrArray *cells, const ModelField *field)
+{
+    int width = field->width;
+    PTR_EACH (const char, cell, cells)
+        width = MAX(width, text_display_width(cell, true));
+
+    PTR_EACH (const char, cell, cells) {
+        const int spaces = width - text_display_width(cell, true);
+        const int before = model_field_is_number(field) ? spaces : 0;
+        g_string_append_printf(lines[EACH_INDEX(cell)], "%*s%s%*s  ", before, "", cell,
+                               spaces - before, "");
+    }
 }
 
 static void print_table(const Model *model, ObjectKind kind, const char *columns,
                         const GPtrArray *objects, guint most)
 {
+    const guint rows = MIN(objects->len, most);
+    g_autofree GString **lines = g_new0(GString *, rows + 1);
+    for (guint i = 0; i <= rows; i++)
+        lines[i] = g_string_new(NULL);
+
     const ModelField *fields = model_fields_for_object_kind(kind);
     g_auto(GStrv) names = g_strsplit(columns, " ", -1);
-
-    printf("\n");
     for (int i = 0; names[i]; i++) {
         const ModelField *field = &fields[model_find_field_index(kind, names[i])];
-        print_field(field->title, field, !names[i + 1]);
+        g_autoptr(GPtrArray) cells = format_column(model, kind, field, objects, rows);
+        append_column(lines, cells, field);
     }
 
-    for (guint row = 0; row < MIN(objects->len, most); row++)
-        for (int i = 0; names[i]; i++) {
-            const ModelField *field = &fields[model_find_field_index(kind, names[i])];
-            char text[256];
-            if (kind == OBJECT_NODE && g_str_equal(names[i], "state"))
-                cell_format_node_state(objects->pdata[row], text, sizeof text);
-            else
-                model_field_format_value(model, field, objects->pdata[row], text, sizeof text);
-            print_field(text, field, !names[i + 1]);
-        }
+    printf("\n");
+    for (guint i = 0; i <= rows; i++) {
+        g_autofree char *line = g_string_free(lines[i], FALSE);
+        printf("%s\n", g_strchomp(line));
+    }
 }
 
 G_GNUC_PRINTF(3, 4)
