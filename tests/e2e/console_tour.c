@@ -11,6 +11,7 @@
 #include "tui/app/frame.h"
 #include "tui/app/page/list_page.h"
 #include "tui/app/page/sections.h"
+#include "tui/app/panes.h"
 #include "tui/screen/private.h"
 #include "tui/screen/text.h"
 
@@ -295,6 +296,9 @@ static void close_dialogs(void)
 {
     while (awaited)
         await_event();
+
+    if (panes_have_focus(console))
+        console_handle_key(console, K_CTRL(']'));
 
     const bool had_dialog = console->overlays->len > 0;
     while (console->overlays->len)

@@ -56,14 +56,14 @@ def serial(lab, console):
             other.shows("1/1 node", "web1")
             to_row(other, "web1")
             other.go("c", "in use", "by root since", "t take it over")
-            other.type("t")
+            other.type("C-]", "C-]", "t")
             other.shows(f"{SILENT}|/ #")
             console.shows("vm/100 serial has ended", "root has taken this console over")
             other.go("q", "^│(/ # )?q ")
             other.go(["C-]", "C-]", "k"], "its program is still running")
             other.go("y", "^╭─ Guests ")
         streams_end(lab)
-        console.type("r")
+        console.type("C-]", "C-]", "r")
         opened(console, "vm/100 serial")
     leave(console)
 
@@ -159,7 +159,7 @@ def node_shell(console):
     with proves("a shell that ends says so, and can be opened again"):
         console.type("exit", "Enter")
         console.shows("node1 shell has ended", "r open again")
-        console.type("r")
+        console.type("C-]", "C-]", "r")
         opened(console, "node1 shell")
 
 

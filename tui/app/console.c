@@ -9,6 +9,7 @@
 #include "tui/app/issue_list.h"
 #include "tui/app/page/list_page.h"
 #include "tui/app/page/sections.h"
+#include "tui/app/panes.h"
 #include "tui/app/setup.h"
 #include "tui/app/shared_settings.h"
 
@@ -158,6 +159,18 @@ static bool steal_view_by_class(Console *console, const ViewClass *class, View *
     return false;
 }
 
+static void push_view(Console *console, View view)
+{
+    guint at = console->view_count;
+    if (panes_have_focus(console)) {
+        console->views[at] = console->views[at - 1];
+        at--;
+    }
+
+    console->views[at] = view;
+    console->view_count++;
+}
+
 void console_open_view(Console *console, const ViewClass *class, const InventoryRef *subject)
 {
     View view = {class, NULL};
@@ -167,7 +180,7 @@ void console_open_view(Console *console, const ViewClass *class, const Inventory
     if (console->view_count == CONSOLE_VIEWS_MAX)
         close_or_cache_view(console, 0);
     if (view.self)
-        console->views[console->view_count++] = view;
+        push_view(console, view);
     console_queue_redraw(console);
 }
 
@@ -332,17 +345,12 @@ static gboolean on_tick(gpointer user)
     return G_SOURCE_CONTINUE;
 }
 
-static bool is_pane_shown(Console *console)
-{
-    return console_current_view(console)->class->whole && console->overlays->len == 0;
-}
-
 /* A key that terminfo does not list, such as Ctrl-F1 under TERM=screen, arrives as Alt-[
  * followed by "1;5P". Discard that tail, which is neither keys nor text. A pane gets the whole
  * sequence, since its program may know the key. */
 static Key read_key_skipping_unknown_escapes(Console *console)
 {
-    bool pane = is_pane_shown(console);
+    bool pane = panes_have_focus(console);
     Key key = screen_read_key(console->screen);
     while (!pane && (key == ('[' | KEY_ALT) || key == ('O' | KEY_ALT))) {
         Key next = screen_read_key(console->screen);
@@ -370,7 +378,7 @@ static void on_input(gpointer user)
             console_handle_key(console, K_PASTE_END);
         /* Drop keys with Shift or Ctrl unless a pane is shown: only the programs in panes use
          * them. */
-        if (!(key & (KEY_SHIFT | KEY_CONTROL)) || is_pane_shown(console))
+        if (!(key & (KEY_SHIFT | KEY_CONTROL)) || panes_have_focus(console))
             console_handle_key(console, key);
     }
 

@@ -365,7 +365,7 @@ static void draw_too_small(Console *console)
                 screen_rows(console->screen));
     draw_printf(console->screen, 1, 0, columns, ROLE_TEXT, "needs %dx%d", SCREEN_COLUMNS_MIN,
                 SCREEN_ROWS_MIN);
-    if (!console->overlays->len)
+    if (!console->overlays->len || console_current_view(console)->class->whole)
         return;
 
     draw_text(console->screen, 2, 0, columns, ROLE_TEXT, "a dialog is open: Esc closes it");
@@ -400,12 +400,13 @@ void console_draw(Console *console)
         footer_draw(console);
     }
 
-    for (guint i = 0; !too_small && i < console->overlays->len; i++) {
+    const bool shows_dialogs = !too_small && !view->class->whole;
+    for (guint i = 0; shows_dialogs && i < console->overlays->len; i++) {
         Overlay *overlay = console->overlays->pdata[i];
         overlay->class->draw(overlay, console->screen);
     }
     if (console->overlays->len && console->message && console->message_answers_dialog &&
-        !too_small)
+        shows_dialogs)
         footer_draw(console);
 
     screen_end_frame(console->screen);

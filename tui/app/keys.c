@@ -8,6 +8,7 @@
 #include "tui/app/page/list_page.h"
 #include "tui/app/page/sections.h"
 #include "tui/app/page/table_view.h"
+#include "tui/app/panes.h"
 #include "tui/app/summary/history.h"
 #include "tui/pane/terminal_view.h"
 #include "tui/screen/stop.h"
@@ -413,13 +414,13 @@ static void handle_mouse_event(Console *console)
         simulate_key(console, K_ENTER, "open");
 }
 
-/* Pasted input is text: it goes to fields and panes, and never triggers key bindings. */
+/* Pasted input is text: it goes to fields, and never triggers key bindings. */
 static bool handle_pasted_key(Console *console, const View *view, Key key)
 {
     if (key == K_PASTE_BEGIN || key == K_PASTE_END) {
         console->pasting = key == K_PASTE_BEGIN;
         console->pasted_break = false;
-        return !(view->class->whole && console->overlays->len == 0);
+        return true;
     }
     if (!console->pasting)
         return false;
@@ -438,7 +439,7 @@ static bool handle_pasted_key(Console *console, const View *view, Key key)
         return !top->class->takes_text || key < 32 || key >= KEY_FIRST;
     if (console->filtering || (view->class->takes_text && view->class->takes_text(view->self)))
         return key < 32 || key >= KEY_FIRST;
-    return !view->class->whole;
+    return true;
 }
 
 /* A dialog not drawn because the screen is too small can be cancelled, but not answered. */
@@ -508,9 +509,9 @@ static bool repeat_motion_key(Console *console, Key key)
     return true;
 }
 
-static bool is_copy_control_key(Console *console, const View *view, Key key)
+static bool is_copy_control_key(Console *console, Key key)
 {
-    if (key >= K_SPACE || !console->keys || console->pasting || view->class->whole)
+    if (key >= K_SPACE || !console->keys || console->pasting)
         return false;
     if (action_for_key(console->keys, key, IN_ANY) != action_find("copy"))
         return false;
@@ -520,9 +521,16 @@ static bool is_copy_control_key(Console *console, const View *view, Key key)
 void console_handle_key(Console *console, Key key)
 {
     const View *view = console_current_view(console);
+    if (panes_have_focus(console)) {
+        if (key == K_PASTE_BEGIN || key == K_PASTE_END)
+            console->pasting = key == K_PASTE_BEGIN;
+        (void)view->class->handle_key(view->self, key);
+        return;
+    }
+
     /* If copy is bound to a control key, it also works in dialogs, and is handled before the
      * status message is cleared. */
-    if (is_copy_control_key(console, view, key)) {
+    if (is_copy_control_key(console, key)) {
         copy_to_clipboard(console);
         console->message_answers_dialog = true;
         return;
@@ -538,7 +546,7 @@ void console_handle_key(Console *console, Key key)
         return;
 
     g_clear_pointer(&console->field_search, g_free);
-    if (key == K_CTRL('z') && (console->overlays->len || !view->class->whole)) {
+    if (key == K_CTRL('z')) {
         job_control_suspend_own_group();
         return;
     }

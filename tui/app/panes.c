@@ -50,7 +50,9 @@ static void on_leave_panes(gpointer user)
 static void format_running_tasks(char *buffer, size_t size, gpointer user)
 {
     const Panes *panes = user;
-    *buffer = '\0';
+    const bool dialog_waits = panes->console->overlays->len > 0;
+    g_strlcpy(buffer, dialog_waits ? "A dialog waits: Ctrl-] shows it" : "", size);
+
     PTR_EACH (
         const ModelTask, task,
         model_get_objects_of_kind(cluster_get_inventory_model(panes->cluster), OBJECT_TASK)) {
@@ -224,7 +226,7 @@ static const View *find_surrounding_view(const Panes *panes)
 
 bool panes_have_focus(Console *console)
 {
-    return console_current_view(console)->class == &view_pane;
+    return console->view_count && console_current_view(console)->class == &view_pane;
 }
 
 bool panes_guest_has_terminal(const Console *console, const ModelObject *guest)

@@ -5,7 +5,8 @@
 
 #include "tui/app/console_private.h"
 
-/* Whether keys go to a terminal in the detail of the view below the current one. */
+/* Whether a terminal has the keyboard. Only the user takes it away: a dialog or view that opens
+ * meanwhile waits behind the terminal. */
 bool panes_have_focus(Console *console);
 /* Whether this console has a running terminal of the guest. */
 bool panes_guest_has_terminal(const Console *console, const ModelObject *guest);

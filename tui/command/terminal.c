@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <glib-unix.h>
+#include <poll.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
@@ -13,6 +14,8 @@
 #include <unistd.h>
 
 enum { CHUNK = 16 * 1024, LEAVE = 0x1d /* Ctrl-] */ };
+/* The pauses, in ms, that end a paste and a line that is being typed. */
+enum { PASTE_PAUSE = 50, TYPING_PAUSE = 2000 };
 
 typedef struct {
     int stream;
@@ -25,6 +28,7 @@ typedef struct {
     guint size;   /* GSource for SIGWINCH */
     char unsent[CHUNK]; /* input that the stream has not yet taken */
     size_t unsent_length;
+    gboolean in_line; /* the last key did not end a line */
 } TerminalSession;
 
 void terminal_size(int *rows, int *columns)
@@ -54,6 +58,11 @@ static gboolean send_keystrokes_to_stream(int stream, GIOCondition condition, gp
     return G_SOURCE_REMOVE;
 }
 
+static gboolean ends_line(char key)
+{
+    return key == '\r' || key == '\n' || key == CTRL('c') || key == CTRL('d') || key == LEAVE;
+}
+
 static gboolean on_input(int descriptor, GIOCondition condition, gpointer user)
 {
     TerminalSession *session = user;
@@ -70,6 +79,7 @@ static gboolean on_input(int descriptor, GIOCondition condition, gpointer user)
         return G_SOURCE_REMOVE;
     }
 
+    session->in_line = !ends_line(bytes[got - 1]);
     const char *leave = session->options->raw ? memchr(bytes, LEAVE, (size_t)got) : NULL;
     session->unsent_length = leave ? (size_t)(leave - bytes) : (size_t)got;
     if (leave)
@@ -164,11 +174,32 @@ static void begin_terminal_session(TerminalSession *session)
         session->size = g_unix_signal_add(SIGWINCH, on_sigwinch, session);
 }
 
+/* The rest of a line or paste that was meant for the guest would run in the caller's shell. */
+static void discard_late_keys(gboolean in_line)
+{
+    static const char notice[] = "\r\nThe session is over; the rest of this line is discarded.";
+    if (in_line)
+        (void)io_write_all(STDERR_FILENO, notice, sizeof notice - 1);
+
+    struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
+    while (poll(&input, 1, in_line ? TYPING_PAUSE : PASTE_PAUSE) > 0) {
+        char keys[CHUNK];
+        const ssize_t got = read(STDIN_FILENO, keys, sizeof keys);
+        if (got <= 0)
+            return;
+
+        in_line = !ends_line(keys[got - 1]);
+    }
+}
+
 static void end_terminal_session(TerminalSession *session)
 {
     g_clear_handle_id(&session->input, g_source_remove);
     g_clear_handle_id(&session->output, g_source_remove);
     g_clear_handle_id(&session->size, g_source_remove);
+    if (session->changed && session->ended)
+        discard_late_keys(session->in_line);
+
     job_control_unwatch_signals();
     restore_terminal(session);
     close(session->stream);

@@ -2,7 +2,8 @@
  *
  * While connected, the terminal is in raw mode. It is restored on every exit path, including a
  * signal or a hangup, along with any colours, cursor, mouse mode and screen page that a guest's
- * program has changed. Ctrl-] disconnects. */
+ * program has changed. Ctrl-] disconnects. If the stream ends in the middle of a typed line or
+ * a paste, the rest of that is discarded. */
 #pragma once
 
 #include "tui/command/client.h"

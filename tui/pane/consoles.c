@@ -123,15 +123,15 @@ static void set_console_panes_mode(Consoles *consoles, ConsolesMode mode)
     on_tab_changed(consoles);
 }
 
-/* For each state of a console tab: its label, and its key hints. */
+/* For each state of a console tab: its label, and the keys of the menu that apply. */
 static const struct {
     const char *name, *keys;
 } states[] = {
-    [TAB_OPENING] = {"opening", "Esc leave  k give up"},
+    [TAB_OPENING] = {"opening", "k give up"},
     [TAB_OPEN] = {"", ""},
-    [TAB_BUSY] = {"in use", "t take it over  r try again  k close  Esc leave"},
-    [TAB_FAILED] = {"could not be opened", "r try again  k close  Esc leave"},
-    [TAB_ENDED] = {"has ended", "r open again  k close  Esc leave"},
+    [TAB_BUSY] = {"in use", "t take it over  r try again  k close"},
+    [TAB_FAILED] = {"could not be opened", "r try again  k close"},
+    [TAB_ENDED] = {"has ended", "r open again  k close"},
 };
 
 ConsolesTab consoles_get_tab_info(const Consoles *consoles, guint index)
@@ -165,10 +165,11 @@ void consoles_show(Consoles *consoles, guint index)
 
 static gboolean open_tab(Consoles *consoles, const ConsoleTarget *target, GError **error)
 {
-    PTR_EACH (const ConsoleTab, tab, consoles->tabs)
+    PTR_EACH (ConsoleTab, tab, consoles->tabs)
         if (target->kind != CONSOLE_COMMAND && tab->target.kind == target->kind &&
             g_strcmp0(tab->target.node, target->node) == 0 &&
             g_strcmp0(tab->target.guest, target->guest) == 0) {
+            console_tab_reopen(tab, FALSE);
             consoles_show(consoles, EACH_INDEX(tab));
             return TRUE;
         }
@@ -202,23 +203,33 @@ gboolean consoles_run_gantry_in_tab(Consoles *consoles, const char *title, char 
                     error);
 }
 
-static void leave_console_tabs(Consoles *consoles)
-{
-    set_console_panes_mode(consoles, CONSOLES_PROGRAM);
-    consoles->host.leave(consoles->host_user);
-}
-
-static void close_tab(Consoles *consoles)
+static void remove_current_tab(Consoles *consoles)
 {
     g_ptr_array_remove_index(consoles->tabs, consoles->current);
     if (consoles->current && consoles->current >= consoles->tabs->len)
         consoles->current--;
-    set_console_panes_mode(consoles, CONSOLES_PROGRAM);
-
-    if (!consoles->tabs->len) {
+    if (!consoles->tabs->len)
         consoles->fullscreen = FALSE;
-        consoles->host.leave(consoles->host_user);
-    }
+}
+
+static void leave_console_tabs(Consoles *consoles)
+{
+    const ConsoleTab *tab = consoles_current(consoles);
+    if (tab && console_tab_command_has_ended(tab))
+        remove_current_tab(consoles);
+
+    set_console_panes_mode(consoles, CONSOLES_PROGRAM);
+    consoles->host.leave(consoles->host_user);
+}
+
+/* The next tab appears under the menu, since the user has not chosen to type there. */
+static void close_tab(Consoles *consoles)
+{
+    remove_current_tab(consoles);
+    if (consoles->tabs->len)
+        consoles_open_menu(consoles);
+    else
+        leave_console_tabs(consoles);
 }
 
 static void set_notice(Consoles *consoles, char *notice)
@@ -264,6 +275,8 @@ static void run_menu_command(Consoles *consoles, ConsoleTab *tab, Key key)
         consoles->fullscreen = !consoles->fullscreen;
     else if (key == 'r')
         console_tab_reopen(tab, FALSE);
+    else if (key == 't')
+        console_tab_reopen(tab, tab->state == TAB_BUSY);
     else
         terminal_send_key(tab->terminal, (TerminalKey){CTRL_BRACKET, 0});
 }
@@ -286,7 +299,7 @@ static void handle_menu_key(Consoles *consoles, ConsoleTab *tab, Key key)
         close_tab(consoles);
     else if (key == 's' || key == '[' || key == K_PAGE_UP)
         begin_scroll(consoles, tab);
-    else if (key == 'c' || key == 'f' || key == 'r' || key == ']')
+    else if (key == 'c' || key == 'f' || key == 'r' || key == 't' || key == ']')
         run_menu_command(consoles, tab, key);
 }
 
@@ -301,34 +314,6 @@ static void handle_scroll_key(Consoles *consoles, ConsoleTab *tab, Key key)
         copy_selection(consoles, tab);
     if (result != SCROLL_STAYS)
         set_console_panes_mode(consoles, CONSOLES_PROGRAM);
-}
-
-/* Handles a key after a command has ended. Most keys return to the view that started it. */
-static void handle_key_after_command_exit(Consoles *consoles, ConsoleTab *tab, Key key)
-{
-    if (key == K_PAGE_UP) {
-        begin_scroll(consoles, tab);
-    } else if (key == 'r' && tab->message) {
-        console_tab_reopen(tab, FALSE);
-    } else {
-        close_tab(consoles);
-        if (consoles->tabs->len)
-            leave_console_tabs(consoles);
-    }
-}
-
-static void handle_key_in_tab_without_process(Consoles *consoles, ConsoleTab *tab, Key key)
-{
-    if (console_tab_command_has_ended(tab))
-        handle_key_after_command_exit(consoles, tab, key);
-    else if (key == K_ESC || key == 'q')
-        leave_console_tabs(consoles);
-    else if (key == 'k')
-        close_tab(consoles);
-    else if (tab->state == TAB_BUSY && key == 't')
-        console_tab_reopen(tab, TRUE);
-    else if (tab->state != TAB_OPENING && key == 'r')
-        console_tab_reopen(tab, FALSE);
 }
 
 void consoles_handle_key(Consoles *consoles, Key key)
@@ -348,9 +333,9 @@ void consoles_handle_key(Consoles *consoles, Key key)
         set_console_panes_mode(consoles, CONSOLES_PROGRAM);
     } else if (mode == CONSOLES_SCROLL) {
         handle_scroll_key(consoles, tab, key);
-    } else if (tab->state != TAB_OPEN) {
-        handle_key_in_tab_without_process(consoles, tab, key);
-    } else if (terminal_key_from_ui_keystroke(key, &typed)) {
+    } else if (key == K_PAGE_UP && console_tab_command_has_ended(tab)) {
+        begin_scroll(consoles, tab);
+    } else if (tab->state == TAB_OPEN && terminal_key_from_ui_keystroke(key, &typed)) {
         terminal_send_key(tab->terminal, typed);
     }
 }
@@ -375,6 +360,7 @@ static const char *const menu[] = {
     "c       copy the screen",
     "k       close this tab",
     "r       reopen an ended tab",
+    "t       take over a console in use",
     "]       send Ctrl-] to the program",
 };
 
@@ -475,10 +461,10 @@ static void draw_status_line(const Consoles *consoles, Box line)
                     consoles->notice);
     } else if (ended && tab->message) {
         draw_printf(screen, line.row, line.column, line.columns, ROLE_ERROR,
-                    " %s: %s   r again   any other key leaves", tab->title, tab->message);
+                    " %s: %s   Ctrl-] leaves", tab->title, tab->message);
     } else if (ended) {
         draw_printf(screen, line.row, line.column, line.columns, ROLE_ACCENT,
-                    " %s: done   any key leaves", tab->title);
+                    " %s: done   Ctrl-] leaves", tab->title);
     } else {
         char tasks[TEXT_MAX] = "";
         consoles->host.tasks(tasks, sizeof tasks, consoles->host_user);
@@ -519,7 +505,8 @@ static void draw_console_status_message(const Consoles *consoles, const ConsoleT
         g_string_append_printf(text, "%s\n", tab->message);
     if (*state_text)
         g_string_append_printf(text, "%s\n", state_text);
-    text_append_item(text, "\n", "%s", states[tab->state].keys);
+    text_append_item(text, "\n", "Ctrl-] leave\nCtrl-] twice, then:  %s",
+                     states[tab->state].keys);
 
     g_auto(GStrv) lines = text_wrap(text->str, pane.columns - 4);
     draw_message_box(consoles, pane, title, (const char *const *)lines, g_strv_length(lines));

@@ -1,9 +1,9 @@
 /* pane/consoles - guest and node terminals, in the tabs of one pane.
  *
  * A tab is a VM's serial console, a container's console, a shell in a container or on a node,
- * or a gantry command that runs locally. A finished command's output stays until a key is
- * pressed. Tabs stay open, and their programs keep running, while the user is in another view;
- * the view shows one tab at a time.
+ * or a gantry command that runs locally. A finished command's output stays until the user
+ * leaves it. Tabs stay open, and their programs keep running, while the user is in another
+ * view; the view shows one tab at a time.
  *
  * Every key except Ctrl-] goes to the program. Ctrl-] returns to the previous view at once.
  * Pressed there, it comes back with the menu (consoles_open_menu()), where keys do not go to
@@ -13,7 +13,10 @@
  *     n p 1-9    next, previous, that tab        f       toggle full screen
  *     s [        scroll and search               c       copy the selection, or the screen
  *     k          close the tab (asks if it runs) r       reopen an ended tab
- *     ]          send a Ctrl-] to the program
+ *     ]          send a Ctrl-] to the program    t       take over a console in use
+ *
+ * A program can end while the user types. So a tab without a program keeps the keyboard and
+ * discards the keys, even Esc and Enter, until Ctrl-].
  *
  * Scrolling: arrows, PgUp, PgDn, g, G move; / and ? search, n and N repeat; Space or v begins a
  * selection, c or Enter copies it (OSC 52), Esc ends.
@@ -93,9 +96,9 @@ Consoles *consoles_new(const ConsolesOpener *opener, gpointer opener_user,
 void consoles_free(Consoles *consoles);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(Consoles, consoles_free)
 
-/* Each opens a tab, or switches to an open one with the same target. Fails with
- * WIRE_ERROR_LIMIT if there are CONSOLES_MAX. console selects the guest's console instead of a
- * shell. */
+/* Each opens a tab, or switches to the one with the same target and reopens it if it has ended.
+ * Fails with WIRE_ERROR_LIMIT if there are CONSOLES_MAX. console selects the guest's console
+ * instead of a shell. */
 gboolean consoles_open_guest(Consoles *consoles, const char *node, const char *guest,
                              const char *name, gboolean console, GError **error);
 gboolean consoles_open_node(Consoles *consoles, const char *node, GError **error);

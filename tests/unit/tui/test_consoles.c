@@ -304,6 +304,9 @@ static void test_busy_is_taken_over(Fixture *fixture, gconstpointer data)
     g_assert_false(fixture->taken);
 
     type(fixture, "t");
+    g_assert_false(fixture->taken);
+
+    menu(fixture, "t");
     await_count(fixture, &fixture->opened, 1);
     g_assert_true(fixture->taken);
 
@@ -318,7 +321,7 @@ static void test_failed_and_ended(Fixture *fixture, gconstpointer data)
     g_assert_true(consoles_open_node(fixture->consoles, "node1", NULL));
     await_text(fixture, "node1 is not connected", TRUE);
 
-    type(fixture, "r");
+    menu(fixture, "r");
     await_count(fixture, &fixture->opened, 1);
     say(fixture, 0, "bye\r\n");
     await_text(fixture, "bye", TRUE);
@@ -326,9 +329,34 @@ static void test_failed_and_ended(Fixture *fixture, gconstpointer data)
     shutdown(fixture->programs[0], SHUT_RDWR);
     await_text(fixture, "node1 shell has ended", TRUE);
 
-    type(fixture, "r");
+    g_assert_true(consoles_open_node(fixture->consoles, "node1", NULL));
     await_count(fixture, &fixture->opened, 2);
     await_text(fixture, "has ended", FALSE);
+}
+
+static void type_every_key(Fixture *fixture)
+{
+    for (Key key = 1; key < 128; key++)
+        if (key != K_CTRL(']'))
+            consoles_handle_key(fixture->consoles, key);
+}
+
+static void test_ended_tab_keeps_keys(Fixture *fixture, gconstpointer data)
+{
+    open_shell(fixture, "ct/201", NULL);
+    open_shell(fixture, "ct/202", NULL);
+    shutdown(fixture->programs[1], SHUT_RDWR);
+    await_text(fixture, "ct/202 shell has ended", TRUE);
+
+    type_every_key(fixture);
+    g_assert_cmpuint(fixture->left, ==, 0);
+    g_assert_cmpuint(consoles_count(fixture->consoles), ==, 2);
+    g_assert_cmpuint(consoles_count_running(fixture->consoles), ==, 1);
+
+    /* An ended tab closes without a question, so this answer is one key too many. */
+    menu(fixture, "ky");
+    type(fixture, "\rmine");
+    assert_typed(fixture, 0, "mine");
 }
 
 static void test_reason(Fixture *fixture, gconstpointer data)
@@ -343,7 +371,7 @@ static void test_reason(Fixture *fixture, gconstpointer data)
     g_assert_cmpuint(fixture->closed, ==, 1);
 }
 
-/* What it said stays, with how it ended, until a key; then it is gone. */
+/* What it said stays, with how it ended, until it is left; then it is gone. */
 static void test_command(Fixture *fixture, gconstpointer data)
 {
     char *argv[] = {(char *)"gantry", (char *)"cluster", (char *)"leave", NULL};
@@ -360,19 +388,20 @@ static void test_command(Fixture *fixture, gconstpointer data)
 
     fixture->reason = "failed with status 1";
     shutdown(fixture->programs[1], SHUT_RDWR);
-    await_text(fixture, "leave the cluster: failed with status 1   r again", TRUE);
+    await_text(fixture, "leave the cluster: failed with status 1   Ctrl-] leaves", TRUE);
     await_text(fixture, "Type this node's name: ", TRUE);
 
-    type(fixture, "r");
+    menu(fixture, "r");
     await_count(fixture, &fixture->opened, 3);
     say(fixture, 2, "left\r\n");
     fixture->reason = NULL;
     shutdown(fixture->programs[2], SHUT_RDWR);
-    await_text(fixture, "leave the cluster: done   any key leaves", TRUE);
+    await_text(fixture, "leave the cluster: done   Ctrl-] leaves", TRUE);
     await_text(fixture, "left", TRUE);
+    type_every_key(fixture);
     g_assert_cmpuint(fixture->left, ==, 0);
 
-    type(fixture, "x");
+    type(fixture, "\035");
     g_assert_cmpuint(fixture->left, ==, 1);
     g_assert_cmpuint(consoles_count(fixture->consoles), ==, 1);
 }
@@ -538,6 +567,7 @@ int main(int argc, char **argv)
     ADD("/consoles/leaving", test_leaving);
     ADD("/consoles/busy", test_busy_is_taken_over);
     ADD("/consoles/ended", test_failed_and_ended);
+    ADD("/consoles/ended-tab-keeps-keys", test_ended_tab_keeps_keys);
     ADD("/consoles/reason", test_reason);
     ADD("/consoles/command", test_command);
     ADD("/consoles/tabs", test_tabs);
