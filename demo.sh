@@ -32,12 +32,13 @@ export LAB=demo-$$ BUILD=${DEMO_BUILD:-$PWD/build-demo}
 lab=tests/lab/lab
 log=$(mktemp)
 leave() {
-    trap '' INT TERM HUP
-    [ ! -e "/var/tmp/gantry-lab/$LAB" ] || step "Taking everything down" $lab down
+    trap '' INT TERM HUP PIPE # the output may be closed, as by head
+    [ ! -e "${LAB_BASE:-/var/tmp/gantry-lab}/$LAB" ] || step "Taking everything down" $lab down 2>/dev/null
     rm -f "$log"
 }
 trap leave EXIT
 trap 'exit 130' INT
+trap 'exit 141' PIPE
 trap 'exit 143' TERM HUP
 
 build() {

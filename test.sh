@@ -87,6 +87,7 @@ scratch=$(mktemp -d) computing='' installing=''
 log=$scratch/log report=$scratch/report
 : >"$report"
 finish() {
+    trap '' PIPE # the output may be closed, as by head
     [ -z "$computing" ] || kill -- -"$computing" 2>/dev/null
     [ -z "$installing" ] || wait "$installing" # dpkg must not be left half done
     # What was skipped or failed in any part, at the end of a long output.
@@ -99,7 +100,7 @@ finish() {
     if [ "$failed" -eq 0 ] && [ "$passed" -gt 0 ]; then exit 0; else exit 1; fi
 }
 trap finish EXIT
-trap 'failed=$((failed + 1)); exit' INT TERM HUP
+trap 'failed=$((failed + 1)); exit' INT TERM HUP PIPE
 
 add_counts() { # FILE
     local good bad

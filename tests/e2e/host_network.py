@@ -23,7 +23,7 @@ exec /bin/ip.real "$@"
 
 
 def unpack(packages=PACKAGES):
-    """ifupdown conflicts with the machine's ifupdown2, so these are only unpacked. Returns their name in the cache."""
+    """These would change the machine's network tools, so they are only unpacked. Returns their name in the cache."""
     name = "+".join(packages)
     os.makedirs(CACHE, exist_ok=True)
     with open(f"{CACHE}/{name}.lock", "w") as lock:

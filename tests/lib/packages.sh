@@ -47,26 +47,70 @@ packages_update() {
     printf '%s\n' "$said" "apt-get update failed; going on with the lists there are" >&2
 }
 
-# packages_install FILE ROLE...: installs without starting services: the machine's
-# own libvirt, LXC network and sshd stay as they are.
+# packages_configured: the names of the packages that are installed, or have left their settings behind
+packages_configured() {
+    dpkg-query -Wf '${db:Status-Status} ${binary:Package}\n' | awk '$1 != "not-installed" {print $2}' | sort
+}
+
+# packages_disable_services PACKAGE...: Debian enables a package's services when it is installed
+packages_disable_services() {
+    local file
+    [ $# -gt 0 ] || return 0
+    dpkg-query -L "$@" | grep -E '^(/etc/init\.d|(/usr)?/lib/systemd/system)/[^/]+$' | while read -r file; do
+        if [[ $file = /etc/init.d/* ]]; then
+            update-rc.d "${file##*/}" disable
+        else
+            find /etc/systemd/system -lname "*/lib/systemd/system/${file##*/}" -delete
+        fi
+    done
+}
+
+# packages_add PACKAGE...: removes nothing, and starts no service, now or at the next boot
+packages_add() (
+    policy=/usr/sbin/policy-rc.d own_policy=false before=$(packages_configured)
+    # shellcheck disable=SC2317 # called by the trap, also when apt has failed half-way
+    clean_up() {
+        mapfile -t added < <(packages_configured | comm -13 <(echo "$before") -)
+        packages_disable_services "${added[@]}"
+        if $own_policy; then rm -f $policy; fi
+    }
+    trap clean_up EXIT
+
+    if [ ! -e $policy ]; then
+        own_policy=true
+        printf '#!/bin/sh\nexit 101\n' >$policy
+        chmod 755 $policy
+    fi
+    DEBIAN_FRONTEND=noninteractive apt-get -qq -y --no-remove --no-install-recommends -o DPkg::Lock::Timeout=300 install "$@"
+)
+
+# packages_install FILE ROLE...: the machine's own packages, libvirt, LXC network and sshd stay as they are
 packages_install() {
-    local missing chosen policy=/usr/sbin/policy-rc.d
+    local missing chosen names removed
+    if packages_installed pve-manager; then
+        echo "This is a Proxmox VE host. The lab needs Debian's QEMU and LXC, which would replace Proxmox's." \
+            "Run it in a Debian VM instead." >&2
+        return 1
+    fi
+
     missing=$(packages_missing "$@")
     [ -n "$missing" ] || return 0
     [ "$(id -u)" = 0 ] || {
         echo "packages are missing and this is not root: ${missing//$'\n'/ }" >&2
         return 1
     }
-    export DEBIAN_FRONTEND=noninteractive
+
     packages_update
     chosen=$(packages_choose <<<"$missing") || return 1
-    (
-        if [ ! -e $policy ]; then
-            trap 'rm -f $policy' EXIT
-            printf '#!/bin/sh\nexit 101\n' >$policy
-            chmod 755 $policy
-        fi
-        # shellcheck disable=SC2086 # a list of names
-        apt-get -qq -y --no-install-recommends -o DPkg::Lock::Timeout=300 install $chosen
-    )
+    [ -n "$chosen" ] || return 0
+    mapfile -t names <<<"$chosen"
+
+    removed=$(apt-get --simulate --no-install-recommends install "${names[@]}" | awk '$1 == "Remv" {print $2}')
+    if [ -n "$removed" ]; then
+        echo "Cannot install ${names[*]}: apt would remove ${removed//$'\n'/ }." \
+            "Remove that yourself, or use another machine." >&2
+        return 1
+    fi
+
+    packages_add "${names[@]}"
 }

@@ -11,7 +11,7 @@ in_member() (
         cgroup_join ws
         unset XDG_CONFIG_HOME XDG_STATE_HOME XDG_CACHE_HOME XDG_DATA_HOME XDG_RUNTIME_DIR \
             SSH_AUTH_SOCK SSH_CONNECTION SSH_CLIENT SSH_TTY LAB_VERBOSE
-        export HOME=$DIR/ws/home USER=root LOGNAME=root
+        export HOME=$DIR/ws/home USER=root LOGNAME=root PATH=$DIR/unpacked/usr/bin:$PATH
         exec nsenter -t "$pid" --mount --net --uts --pid --wd="$PWD" -- "$@"
     fi
     exec sh "$DIR/$member/enter" "$@"

@@ -22,7 +22,9 @@ image_key() {
 
 # image_ensure: sets `images` to the directory's name in $CACHE
 image_ensure() {
-    local new
+    local new unpacked
+    unpacked=$("$SRC/tests/lib/unpack") || die "cannot download the packages 'unpack' of packages.txt"
+    local PATH=$unpacked/usr/bin:$PATH
     images=$(image_key)
     [ ! -e "$CACHE/$images/done" ] || return 0
     mkdir -p "$CACHE"

@@ -67,18 +67,20 @@ EOF
 
 # instance_up [--apart] [N]
 instance_up() {
-    local n count apart=''
+    local n count unpacked apart=''
     if [ "${1:-}" = --apart ]; then
         apart=1
         shift
     fi
     count=${1:-2}
     [[ $count =~ ^[1-5]$ ]] || die "a lab has 1 to 5 nodes, not '$count'"
-    for n in busybox ip nsenter unshare sshd libvirtd virtlogd virsh ssh-keygen; do
+    for n in ip nsenter unshare sshd libvirtd virtlogd virsh ssh-keygen; do
         command -v "$n" >/dev/null || die "$n is missing: install the packages 'host' and 'lab' of packages.txt"
     done
     [ -d "$(dirname "$BUILD")" ] || die "no directory $(dirname "$BUILD") for build directory $BUILD"
+    unpacked=$("$SRC/tests/lib/unpack") || die "cannot download the packages 'unpack' of packages.txt"
     instance_take
+    ln -s "$unpacked" "$DIR/unpacked"
     echo "$count" >"$DIR/nodes"
     echo "$BUILD" >"$DIR/build"
     echo "${GANTRYD_WRAPPER:-}" >"$DIR/wrapper"
