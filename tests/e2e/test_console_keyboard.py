@@ -26,7 +26,9 @@ def ended_console(lab):
         console.shows("console has ended", "box is stopped")
 
         console.type("mkdir /tmp/a; touch /tmp/typed", "Enter")
-        console.go(["C-]", "C-]", "1", "echo $((6*7))here", "Enter"], "42here")
+        console.go("C-]", "^╭─ Guests ")
+        console.go("C-]", "go to tab")
+        console.go(["1", "echo $((6*7))here", "Enter"], "42here")
         if not same("the node's shell got nothing", [], list_traces(lab)):
             return
 
@@ -60,15 +62,19 @@ def late_dialog(lab):
 
 def command_line(lab):
     lab.ct("cache", "--wait")
-    with Terminal(command=[lib.LAB_COMMAND, "sh", "node1"]) as shell, proves("a session ends in the middle of a line"):
-        shell.shows("root@node1")
-        shell.go(["gantry guest shell cache; echo back$((1+1))", "Enter"], "[~/] #")
-        shell.go("echo half", "# echo half")
+    command = [lib.LAB_COMMAND, "run", "node1", "sh", "-c", "gantry guest shell cache; exec bash"]
+    with Terminal(command=command) as shell, proves("a session ends in the middle of a line"):
+        shell.shows("[~/] #")
 
+        # Held still, the command finds the session's end together with a line that takes several reads.
+        pid = lab.run("pgrep", "-x", "gantry").strip()
+        lab.run("kill", "-STOP", pid)
         lab.run("lxc-stop", "-k", "-n", "cache")
-        shell.shows("discarded|has ended")
-        shell.type("touch /tmp/typed", "Enter")
-        shell.shows("back2")
+        lib.until(lambda: not lab.try_run("pgrep", "-x", "gantryd-stream").stdout, "the session has ended")
+        shell.paste(" " * 60000 + "touch /tmp/typed\n")
+        lab.run("kill", "-CONT", pid)
+
+        shell.shows("root@node1")
         shell.go(["echo $((6*7))here", "Enter"], "42here")
         same("its rest does not run on the node", [], list_traces(lab))
 
