@@ -11,20 +11,34 @@
 #include "backend/wire/message.h"
 #include "backend/wire/params/results.h"
 
+#include <string.h>
+
 /* ---- one guest ---- */
 
 static void ignore_progress(double percent, const char *activity, gpointer user)
 {
 }
 
-/* The migration itself repeats the warnings of its check. */
-static void ignore_line(const char *line, gpointer user)
+typedef struct {
+    const Drain *drain;
+    json_t *warnings;
+} GuestCheck;
+
+/* They go into the guest's plan, as a task of its own would return them. */
+static void collect_warning(const char *line, gpointer user)
 {
+    const GuestCheck *check = user;
+    if (!g_str_has_prefix(line, JOB_WARNING))
+        return;
+
+    g_autofree char *warning = wire_text_hide_url_secrets(line + strlen(JOB_WARNING));
+    if (!wire_array_has(check->warnings, warning))
+        wire_array_add(check->warnings, warning);
 }
 
 static gboolean save_probe_files(const json_t *journal, gpointer user, GError **error)
 {
-    const Drain *drain = user;
+    const Drain *drain = ((const GuestCheck *)user)->drain;
     g_autoptr(json_t) own =
         drain_journal_json(&(DrainJournal){.check = (json_t *)(gintptr)journal});
     return job_save_journal(drain->job, own, error);
@@ -63,11 +77,17 @@ json_t *drain_check_local_guest(Drain *drain, DrainGuest *guest)
     request.params = prepared.params;
 
     static const JobEvents events = {
-        .progress = ignore_progress, .log = ignore_line, .save_journal = save_probe_files};
-    const Job job = {.events = &events, .user = drain, .parent = drain->job};
+        .progress = ignore_progress, .log = collect_warning, .save_journal = save_probe_files};
+    g_autoptr(json_t) warnings = json_array();
+    GuestCheck check = {.drain = drain, .warnings = warnings};
+    const Job job = {.events = &events, .user = &check, .parent = drain->job};
     json_t *plan =
         migration_plan_with_snapshots(&request, &job, get_session(drain, guest->to), NULL);
     (void)job_save_journal(drain->job, NULL, NULL);
+
+    (void)json_array_extend(warnings, json_object_get(plan, "warnings"));
+    if (plan && json_array_size(warnings) > 0)
+        json_object_set(plan, "warnings", warnings);
 
     /* The guest cannot migrate while this process holds its volumes. */
     filesystem_release_all_mounts();
