@@ -287,6 +287,39 @@ static noreturn void execute_script(void)
     execute((char *[]){path, NULL});
 }
 
+/* ---- an administrator's commands ---- */
+
+static bool path_has(const char *path, const char *directory)
+{
+    const size_t length = strlen(directory);
+    for (const char *at = path; (at = strstr(at, directory)); at++)
+        if ((at == path || at[-1] == ':') && (at[length] == ':' || !at[length]))
+            return true;
+    return false;
+}
+
+/* An image's PATH need only find the application. */
+static void append_standard_directories(void)
+{
+    static const char *const standard[] = {"/usr/local/sbin", "/usr/local/bin", "/usr/sbin",
+                                           "/usr/bin",        "/sbin",          "/bin"};
+
+    for (size_t i = 0; i < sizeof standard / sizeof *standard; i++) {
+        const char *path = getenv("PATH");
+        if (!path)
+            path = "";
+        if (path_has(path, standard[i]))
+            continue;
+
+        char *longer = NULL;
+        if (asprintf(&longer, "%s%s%s", path, *path ? ":" : "", standard[i]) < 0)
+            err(STATUS_SETUP, "cannot extend PATH");
+        if (setenv("PATH", longer, true) < 0)
+            err(STATUS_SETUP, "cannot set PATH");
+        free(longer);
+    }
+}
+
 int main(int argc, char **argv)
 {
     block_signals(); /* first, since process 1 loses a signal that it does not expect */
@@ -300,6 +333,7 @@ int main(int argc, char **argv)
     }
     if (argc > 1) {
         application_export_variables(application);
+        append_standard_directories();
         execute(argv + 1);
     }
     if (getpid() != 1)
