@@ -35,6 +35,7 @@
     TABLE(journal)                                                                             \
     TABLE(invite)                                                                              \
     TABLE(left)                                                                                \
+    TABLE(recovery_mark)                                                                       \
     TABLE(mapping)                                                                             \
     TABLE(move)                                                                                \
     TABLE(needs)                                                                               \

@@ -3,6 +3,7 @@
 #include "agent/backup/firewall_rules.h"
 #include "agent/backup/live/begin.h"
 #include "agent/backup/live/monitor.h"
+#include "agent/backup/recovery_mark.h"
 #include "agent/backup/storage.h"
 #include "agent/backup/tasks.h"
 #include "agent/guest/create/create.h"
@@ -263,6 +264,7 @@ void backup_restore_begin(Request *request, const BackedUpGuest *saved)
     /* Mark the guest as a copy of the original, unless the user has given it another name. */
     if (original && g_str_equal(name, copy))
         guest_metadata_mark_restored_copy(params, wire_get_string(original, "id", ""), copy);
+    recovery_mark_plan(agent, params, spec->name);
     guest_create_serve_with_spec(request, params);
 }
 
@@ -751,8 +753,11 @@ static gboolean restore_guest(const TaskRequest *request, gboolean plan, const J
 static gboolean run_restore(const TaskRequest *request, const Job *job, json_t **result,
                             GError **error)
 {
+    recovery_mark_write(request, job);
     if (!restore_guest(request, FALSE, job, result, error))
         return FALSE;
+
+    recovery_mark_confirm(request, job, *result);
     if (!backup_restore_params(request->params).live)
         return TRUE;
 

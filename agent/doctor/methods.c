@@ -5,6 +5,7 @@
 #include "agent/doctor/monitor.h"
 #include "agent/guest/inventory/guests.h"
 #include "agent/guest/inventory/settings.h"
+#include "agent/guest/recovery/start_gate.h"
 #include "agent/guest/rules/admission.h"
 #include "agent/guest/rules/obstacle.h"
 #include "agent/notify/notifier.h"
@@ -49,11 +50,13 @@ static void on_doctor_input_gathered(const json_t *facts, gpointer user)
         doctor_monitor_reconcile(monitor, facts, findings);
 
     g_autoptr(json_t) checks = doctor_list_check_names();
+    const json_t *backups = backup_list_result(json_object_get(facts, "backups")).backups;
     request_reply_with_result(
-        request, json_pack("{s:s,s:s?,s:i,s:o,s:o}", "node", request->agent->node, "cluster",
-                           node_item(json_object_get(facts, "node")).cluster, "checks",
-                           (int)json_array_size(checks), "findings", findings, "accepted",
-                           list_accepted_doctor_findings(request->agent)));
+        request, json_pack("{s:s,s:s?,s:i,s:o,s:o,s:o}", "node", request->agent->node,
+                           "cluster", node_item(json_object_get(facts, "node")).cluster,
+                           "checks", (int)json_array_size(checks), "findings", findings,
+                           "accepted", list_accepted_doctor_findings(request->agent), "advice",
+                           start_gate_list_advice(request->agent, backups)));
 }
 
 static void serve_doctor_check(Request *request)

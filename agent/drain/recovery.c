@@ -340,7 +340,16 @@ static gboolean restore_and_start(Drain *drain, DrainGuest *guest, const Recover
 
     if (!row->running)
         return TRUE;
+
     const GuestStartParams start = {.guest = replaces ? row->guest : new_id};
+    if (wire_get_boolean(restored, "unmarked", FALSE))
+        return wire_fail(
+            error, WIRE_ERROR_STORAGE,
+            "it is restored, but not started, since no storage took the mark of "
+            "its recovery: make sure that %s does not boot without quorum, then run "
+            "'gantry guest start %s'",
+            drain->lost, start.guest);
+
     g_autoptr(json_t) started =
         run_task_on_node(drain, row, "guest.start", guest_start_params_json(&start), error);
     return started != NULL;

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """test_cluster_recovery.py - a node boots again after its guests were recovered: none of them runs twice."""
 import lib
+from backup_servers import Server
 from lib import becomes, check, same, until
 
 VM = "--memory 32M --disk 8M"
@@ -114,8 +115,8 @@ def originals_stay_stopped(lab):
     lab.gantry("guest", "delete", "mail-restored", "--all-disks", "--confirm", "mail-restored")
 
     two = boot_node2_alone(lab, guests)
-    expected = {**dict.fromkeys(guests, "stopped"), "unsaved": "running", "router": "running"}
-    becomes("without quorum, a guest starts only if nobody could recover it or it is exempt", expected,
+    expected = {**dict.fromkeys(guests, "stopped"), "unsaved": "running", "router": "running", "spared": "running"}
+    becomes("without quorum, a guest starts only if nobody has recovered it or it is exempt", expected,
             lambda: {name: local_states(two)[name] for name in guests})
     starts = {task["name"]: task["id"] for task in two.call("task.list")["tasks"] if task["method"] == "guest.start"}
     check("in LXC's own order", starts["unsaved"] < starts["router"], starts)
@@ -123,8 +124,7 @@ def originals_stay_stopped(lab):
 
     rejoin(lab, two)
     del expected["vault"], expected["safe"]
-    becomes("with quorum, stale definitions go, and only a guest that was not recovered starts",
-            {**expected, "spared": "running"},
+    becomes("with quorum, stale definitions go, and the originals stay stopped", expected,
             lambda: {name: state for name, state in local_states(two).items() if name in guests})
     becomes("the cluster has the guests that were taken once, under their numbers",
             sorted(before[name]["id"] for name in ("vault", "safe")),
@@ -208,4 +208,67 @@ def replacement(lab):
     lib.succeeds("the other new guest keeps its own", lab.try_gantry("guest", "exec", "shop", "--", "ls", "/bin/sh"))
 
 
-lib.run_cases([replacement, originals_stay_stopped], nodes=3, cluster=True, prepare=prepare)
+def marks(rpc):
+    return sorted(row["storage"] for row in rpc.call("backup.list")["backups"] if row["guest"].startswith("host/"))
+
+
+def marks_of_recoveries(lab):
+    one = lab.rpc()
+    one.call("storage.add", storage="server", **Server(lab, lab("addr", "node1")).settings())
+    two = lab.rpc("node2")
+    until(lambda: not two.refusal("backup.list", storage="server"), "node2 has the server")
+    guests = {"gateway": "common", "near": "common", "far": "server"}
+    for name, storage in guests.items():
+        create(lab, "ct", name, "local")
+        lab.gantry("backup", "run", name, "--storage", storage)
+    lose_node2(lab, one, guests)
+
+    lab.gantry("guest", "recover", "node2", "--confirm", "node2", "--restore", "--guests", "near")
+    lab.gantry("guest", "recover", "node2", "--confirm", "node2", "--restore", "--replace", "--guests", "far")
+    backup = one.call("backup.list", of="near")["backups"][0]["id"]
+    one.call("backup.delete", backup=backup, storage="common")
+    same("each storage has a mark, which outlives the backup", ["common", "server"], marks(one))
+
+    lab.run("mount", "-t", "tmpfs", "empty", "/srv/shared", node="node2")
+    two = boot_node2_alone(lab, guests)
+    lab.run("nft", "insert rule inet alone in tcp dport 8007 accept")
+    until(lambda: "storage/common" in {alarm["id"] for alarm in two.call("alarm.list")["alarms"]}, "it has failed")
+    if lib.rounds(1, 0):  # the alarm takes two minutes
+        key = f"boot/{two.guest('gateway')['id']}"
+        alarm = until(lambda: [row for row in two.call("alarm.list")["alarms"] if row["id"] == key], "it waits", 300)
+        lib.holds("the alarm offers the start", "guest.start", str(alarm))
+    same("nothing starts while the share looks empty", {"stopped"}, {local_states(two)[name] for name in guests})
+
+    lab.run("umount", "-l", "/srv/shared", node="node2")
+    becomes("then the guest without a mark does", "running", lambda: two.state("gateway"))
+    two.await_tasks()
+    same("and no original", ["stopped", "stopped"], [two.state("near"), two.state("far")])
+
+    rejoin(lab, two)
+    becomes("with quorum, the marks go", [], lambda: marks(one))
+    one.call("storage.remove", storage="server", confirm="server")
+
+
+def read_only_storage(lab):
+    one = lab.rpc()
+    create(lab, "ct", "till", "local", "--start")
+    lab.gantry("backup", "run", "till", "--storage", "common")
+    until(lambda: cluster_guests(one)["till"]["state"] == "running", "it runs")
+    lose_node2(lab, one, ["till"])
+
+    for node in ("node1", "node3"):
+        lab.run("mount", "-o", "bind,ro", "/srv/shared", "/srv/shared", node=node)
+    ended = lab.try_gantry("guest", "recover", "node2", "--confirm", "node2", "--restore", "--guests", "till")
+    lib.note(ended.stderr)
+    lib.fails("a recovery that cannot write its mark says so", ended)
+    same("it restores the guest, and leaves the start to a person", "stopped",
+         lab.rpc(cluster_guests(one)["till-restored"]["node"]).state("till-restored"))
+
+    for node in ("node1", "node3"):
+        lab.run("umount", "-l", "/srv/shared", node=node)
+    lab("fault", "on", "node2")
+    until(lambda: one.call("cluster.status")["members"] == 3, "node2 is back")
+
+
+lib.run_cases([marks_of_recoveries, replacement, originals_stay_stopped, read_only_storage], nodes=3, cluster=True,
+              prepare=prepare)

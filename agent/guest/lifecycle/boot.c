@@ -18,6 +18,7 @@
 #include "backend/guest/start_order.h"
 #include "backend/storage/driver.h"
 #include "backend/wire/params/results.h"
+#include "backend/wire/remedy.h"
 
 #include <string.h>
 #include <unistd.h>
@@ -323,9 +324,10 @@ static gboolean storage_holds_any_path(const json_t *catalog, const char *storag
 }
 
 /* Returns the condition that the guest waits for, as text that the caller frees, or NULL if it
- * can start. If the store does not list the guest's files, any storage may hold them. */
+ * can start. If the store does not list the guest's files, any storage may hold them. Sets
+ * *doubt if only the start gate holds the guest. */
 static char *find_unmet_start_condition(const GuestBoot *boot, const Guest *guest,
-                                        const StartQueue *queue)
+                                        const StartQueue *queue, StartDoubt *doubt)
 {
     const Agent *agent = boot->agent;
     g_autoptr(json_t) catalog = storage_catalog_read_for_this_node(agent);
@@ -348,8 +350,9 @@ static char *find_unmet_start_condition(const GuestBoot *boot, const Guest *gues
             return g_strdup("this node has quorum");
     }
 
-    if (start_gate_needs_quorum(agent->guests, guest))
-        return g_strdup("this node has quorum");
+    *doubt = start_gate_find_doubt(agent->guests, guest);
+    if (*doubt)
+        return g_strdup_printf("this node has quorum, as %s", start_doubt_describe(*doubt));
     return NULL;
 }
 
@@ -358,13 +361,43 @@ static char *alarm_key(const char *id)
     return g_strdup_printf("boot/%s", id);
 }
 
-static void raise_alarm(const GuestBoot *boot, const Guest *guest, const char *obstacle)
+/* Not where a second instance is known to exist, or would write to the same disks. */
+static gboolean may_advise_start(StartDoubt doubt)
+{
+    return doubt == START_DOUBT_MIGRATED || doubt == START_DOUBT_UNREAD ||
+           doubt == START_DOUBT_OLD_NODE;
+}
+
+static void raise_alarm(const GuestBoot *boot, const Guest *guest, const char *obstacle,
+                        StartDoubt doubt)
 {
     g_autofree char *key = alarm_key(guest->id);
-    alarms_raise(boot->agent->alarms, EVENT_WARNING, key, guest->id,
-                 "%s %s has not started at boot: it starts when %s, unless you run 'gantry "
-                 "guest autostart %s off'",
-                 guest->id, guest->summary->name, obstacle, guest->id);
+    g_autoptr(json_t) remedy = NULL;
+    g_autoptr(GString) text = g_string_new(NULL);
+    g_string_printf(text, "%s %s has not started at boot: it ", guest->id,
+                    guest->summary->name);
+
+    if (may_advise_start(doubt)) {
+        remedy = REMEDY("guest.start", "guest", guest->id, "node", boot->agent->node);
+        g_string_append_printf(
+            text,
+            "starts when %s. If it runs nowhere else, run 'gantry guest start %s'; "
+            "'gantry guest autostart --without-quorum' exempts it at later boots",
+            obstacle, guest->id);
+    } else if (doubt == START_DOUBT_MARKED) {
+        g_string_append(text,
+                        "was recovered on another node. Reconnect this node to the cluster");
+    } else {
+        g_string_append_printf(text,
+                               "starts when %s, unless you run 'gantry guest autostart %s off'",
+                               obstacle, guest->id);
+    }
+
+    alarms_raise_problem(boot->agent->alarms, &(Problem){.key = key,
+                                                         .severity = EVENT_WARNING,
+                                                         .object = guest->id,
+                                                         .text = text->str,
+                                                         .remedy = remedy});
 }
 
 /* ---- starting in order ---- */
@@ -443,9 +476,11 @@ static gboolean try_start(GuestBoot *boot, PendingStart *due)
         return FALSE;
     }
 
-    g_autofree char *condition = guest_has_task(boot, due->id)
-                                     ? g_strdup("its task has ended")
-                                     : find_unmet_start_condition(boot, guest, due->queue);
+    StartDoubt doubt = START_DOUBT_NONE;
+    g_autofree char *condition =
+        guest_has_task(boot, due->id)
+            ? g_strdup("its task has ended")
+            : find_unmet_start_condition(boot, guest, due->queue, &doubt);
     if (!condition) {
         start_guest(boot, due);
         return TRUE;
@@ -454,7 +489,7 @@ static gboolean try_start(GuestBoot *boot, PendingStart *due)
     text_set_printf(&due->waits_for, "its start, once %s", condition);
     due->queue->waits = TRUE;
     if (due->queue->held >= GUEST_BOOT_TIMEOUT)
-        raise_alarm(boot, guest, condition);
+        raise_alarm(boot, guest, condition, doubt);
     else if (holds_later_guests(due))
         text_replace_with_copy(&due->queue->blocker, due->id);
     return FALSE;

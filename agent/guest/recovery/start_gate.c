@@ -1,6 +1,8 @@
 #include "agent/guest/recovery/start_gate.h"
 
 #include "agent/cluster/cluster.h"
+#include "agent/cluster/nodes.h"
+#include "agent/core/events.h"
 #include "agent/core/inventory.h"
 #include "agent/guest/inventory/guests_private.h"
 #include "agent/guest/inventory/supervisor.h"
@@ -25,10 +27,12 @@
 #define HELD_LIST      "/run/gantry-held-guests"
 #define AUTOSTART_LIST "/var/lib/gantry/autostart-guests"
 #define QUORUM_MARK    "/run/gantry-had-quorum"
+#define MARKS_SINCE    "0.5.0" /* the first release that writes and reads recovery marks */
 
 enum {
     DEADLINE = 20000 /* ms */,
     LISTING_PAUSE = 5 /* seconds */,
+    MARKS_LIFETIME = 30 /* seconds until they are read again */,
     SUBMITTING = 5 /* seconds that a start may take to become a task */,
 };
 
@@ -40,8 +44,9 @@ struct StartGate {
     gboolean held_changed, autostart_changed; /* since the file was written */
     gboolean is_writing, is_listing;
     gboolean had_quorum, has_quorum_mark; /* since the boot */
-    json_t *backed_up; /* its keys are the numbers of the guests with a shared backup; NULL:
-                          unknown */
+    json_t *marks;                        /* the result of recovery.marks; NULL: unknown */
+    guint next_listing;                   /* a tick */
+    gboolean has_unmarked;                /* since this node has regained quorum */
 };
 
 /* ---- the files ---- */
@@ -203,54 +208,91 @@ static gboolean awaits_quorum(const StartGate *gate)
     return cluster_manager_corosync_conf(agent->cluster) != NULL;
 }
 
-static gboolean can_read_shared_storages(const Agent *agent, const json_t *catalog)
+json_t *start_gate_list_mark_storages(const Agent *agent, const char *node)
 {
+    g_autoptr(json_t) catalog = storage_catalog_read_for_cluster(agent);
+    json_t *names = json_array();
+
     JSON_MEMBERS (name, document, catalog) {
+        const StorageDriver *driver = storage_driver_find(storage_document(document).kind);
+        if (!driver || !(driver->contents & STORAGE_BACKUP))
+            continue;
+
+        if (storage_is_shared_by_nodes(catalog, name) &&
+            storage_catalog_is_enabled_on_node(document, node))
+            wire_array_add(names, name);
+    }
+    return names;
+}
+
+static gboolean can_read_mark_storages(const Agent *agent)
+{
+    g_autoptr(json_t) names = start_gate_list_mark_storages(agent, agent->node);
+    STRINGS_EACH (name, wire_strings_from_json(names)) {
         const StorageItem storage =
             storage_item(inventory_find(agent->inventory, OBJECT_STORAGE, name));
-        const WireStrings content = storage_document(document).content;
-        if (content.count && !wire_strings_contain(content, "backup"))
-            continue;
-        if (storage_is_shared_by_nodes(catalog, name) &&
-            g_strcmp0(storage.state, "available") != 0)
+        if (g_strcmp0(storage.state, "available") != 0)
             return FALSE;
     }
     return TRUE;
 }
 
-static void on_backups_listed(const json_t *result, const GError *error, gpointer user)
+static void on_marks_read(const json_t *result, const GError *error, gpointer user)
 {
     StartGate *gate = user;
     if (g_error_matches(error, WIRE_ERROR, WIRE_ERROR_CANCELLED))
         return;
 
-    const BackupListResult list = backup_list_result(result);
     gate->is_listing = FALSE;
-    if (error || list.silent)
-        return;
-
-    g_autoptr(json_t) catalog = storage_catalog_build(gate->table->agent);
-    gate->backed_up = json_object();
-    WIRE_EACH (backup_item, backup, list.backups) {
-        g_autofree char *number = g_path_get_basename(backup.guest);
-        if (storage_is_shared_by_nodes(catalog, backup.storage))
-            wire_set_boolean(gate->backed_up, number, TRUE);
-    }
+    gate->next_listing = gate->ticks + (error ? LISTING_PAUSE : MARKS_LIFETIME);
+    wire_json_unref_and_set(&gate->marks, json_deep_copy(result));
+    if (error)
+        g_info("cannot read the marks of recoveries: %s", error->message);
 }
 
-static void list_backups_if_due(StartGate *gate)
+/* Repeatedly, since a start delay or a schedule can start a guest long after the boot. */
+static void read_marks_if_due(StartGate *gate)
 {
     Agent *agent = gate->table->agent;
-    if (gate->backed_up || gate->is_listing || gate->ticks % LISTING_PAUSE != 0)
+    if (gate->is_listing || gate->ticks < gate->next_listing || !store_is_loaded(agent->store))
         return;
 
-    g_autoptr(json_t) catalog = storage_catalog_read_for_this_node(agent);
-    if (!can_read_shared_storages(agent, catalog))
+    if (!can_read_mark_storages(agent)) {
+        wire_json_unref_and_set(&gate->marks, NULL);
         return;
+    }
 
     gate->is_listing = TRUE;
-    request_dispatch_as_agent(agent, "recovery", "backup.list",
-                              json_pack("{s:b}", "brief", TRUE), on_backups_listed, gate);
+    request_dispatch_as_agent(agent, "recovery", "recovery.marks", json_object(), on_marks_read,
+                              gate);
+}
+
+static void on_marks_removed(const json_t *result, const GError *error, gpointer user)
+{
+    const Agent *agent = user;
+    if (error)
+        g_info("cannot remove the marks of recoveries: %s", error->message);
+
+    STRINGS_EACH (mark, recovery_unmark_result(result).kept)
+        event_log_add(agent->events, EVENT_WARNING, agent->node, "recovery",
+                      "cannot remove the mark %s. Delete it, or its guest waits for quorum at "
+                      "each boot",
+                      mark);
+}
+
+static void remove_marks_if_due(StartGate *gate)
+{
+    Agent *agent = gate->table->agent;
+    if (store_state(agent->store) != STORE_WORKING || store_is_standalone(agent->store)) {
+        gate->has_unmarked = FALSE;
+        return;
+    }
+    if (gate->has_unmarked || !can_read_mark_storages(agent))
+        return;
+
+    gate->has_unmarked = TRUE;
+    request_dispatch_as_agent(agent, "recovery", "recovery.unmark", json_object(),
+                              on_marks_removed, agent);
 }
 
 static gboolean uses_shared_storage(const GuestTable *table, const Guest *guest)
@@ -267,25 +309,113 @@ static gboolean uses_shared_storage(const GuestTable *table, const Guest *guest)
     return FALSE;
 }
 
-gboolean start_gate_needs_quorum(const GuestTable *table, const Guest *guest)
+static gboolean is_exempt(const GuestTable *table, int number)
 {
-    const StartGate *gate = table->gate;
-    if (!awaits_quorum(gate))
+    g_autoptr(json_t) metadata = guest_documents_read_metadata(table->documents, number);
+    return guest_autostart_params(metadata).without_quorum;
+}
+
+/* Then it may have backups on its former node, which its own cannot read. */
+static gboolean has_migrated(const GuestTable *table, int number)
+{
+    g_autoptr(json_t) record = guest_documents_read_by_number(table->documents, number);
+    return guest_record(record).given.from;
+}
+
+/* node: NULL for all. A store that has the last node's upgrade also has each recovery that an
+ * older release made without a mark. */
+static gboolean nodes_know_marks(const GuestTable *table, const char *node)
+{
+    g_autofree char *older =
+        cluster_nodes_find_older_than_release(table->agent->store, MARKS_SINCE, node);
+    return older == NULL;
+}
+
+gboolean start_gate_relies_on_marks(const GuestTable *table, int number)
+{
+    if (is_exempt(table, number) || has_migrated(table, number))
         return FALSE;
+
+    g_autoptr(json_t) record = guest_documents_read_by_number(table->documents, number);
+    return nodes_know_marks(table, guest_record(record).node);
+}
+
+static StartDoubt find_doubt(const GuestTable *table, const Guest *guest, const json_t *marks)
+{
     if (uses_shared_storage(table, guest))
-        return TRUE;
-
-    g_autoptr(json_t) metadata = guest_table_get_metadata(table, guest);
-    if (guest_autostart_params(metadata).without_quorum)
-        return FALSE;
-
-    /* A guest that has migrated may have backups on its former node. */
-    g_autoptr(json_t) record = guest_documents_read_by_number(table->documents, guest->number);
-    if (guest_record(record).given.from)
-        return TRUE;
+        return START_DOUBT_SHARED;
+    if (is_exempt(table, guest->number))
+        return START_DOUBT_NONE;
 
     g_autofree char *number = g_strdup_printf("%d", guest->number);
-    return !gate->backed_up || json_object_get(gate->backed_up, number);
+    const RecoveryMarksResult found = recovery_marks_result(marks);
+    if (json_object_get(found.marked, number))
+        return START_DOUBT_MARKED;
+    if (has_migrated(table, guest->number))
+        return START_DOUBT_MIGRATED;
+    if (!marks)
+        return START_DOUBT_UNREAD;
+
+    if (json_object_get(found.saved, number) && !nodes_know_marks(table, NULL))
+        return START_DOUBT_OLD_NODE;
+    return START_DOUBT_NONE;
+}
+
+StartDoubt start_gate_find_doubt(const GuestTable *table, const Guest *guest)
+{
+    if (!awaits_quorum(table->gate))
+        return START_DOUBT_NONE;
+    return find_doubt(table, guest, table->gate->marks);
+}
+
+const char *start_doubt_describe(StartDoubt doubt)
+{
+    static const char *const texts[] = {
+        [START_DOUBT_SHARED] = "other nodes can use its disks",
+        [START_DOUBT_MARKED] = "it was recovered on another node",
+        [START_DOUBT_MIGRATED] = "its former node may recover it from a backup",
+        [START_DOUBT_UNREAD] = "a shared backup storage has not been read",
+        [START_DOUBT_OLD_NODE] = "a node with an older release may recover it from a backup",
+    };
+    return texts[doubt];
+}
+
+/* Returns what recovery.marks would, were there no marks. */
+static json_t *predict_marks(const Agent *agent, const json_t *backups)
+{
+    g_autoptr(json_t) storages = start_gate_list_mark_storages(agent, agent->node);
+    json_t *saved = json_object();
+
+    WIRE_EACH (backup_item, backup, backups) {
+        g_autofree char *number = g_path_get_basename(backup.guest);
+        if (wire_array_has(storages, backup.storage))
+            wire_set_string(saved, number, backup.storage);
+    }
+    return json_pack("{s:o}", "saved", saved);
+}
+
+json_t *start_gate_list_advice(const Agent *agent, const json_t *backups)
+{
+    const GuestTable *table = agent->guests;
+    json_t *advice = json_array();
+    if (!table || !store_is_loaded(agent->store) || store_is_standalone(agent->store))
+        return advice;
+
+    g_autoptr(json_t) marks = predict_marks(agent, backups);
+    HASH_EACH (const Guest, guest, table->by_native) {
+        const json_t *item = inventory_find(agent->inventory, OBJECT_GUEST, guest->id);
+        if (!guest_item(item).autostart || agent->supervisor->has(agent, guest))
+            continue;
+
+        const StartDoubt doubt = find_doubt(table, guest, marks);
+        if (doubt == START_DOUBT_MIGRATED || doubt == START_DOUBT_OLD_NODE)
+            wire_array_add_printf(
+                advice,
+                "%s %s waits for quorum when %s boots, as %s. If it must "
+                "not, set its autostart and order again, with --without-quorum",
+                guest->id, guest->summary->name, agent->node, start_doubt_describe(doubt));
+    }
+    return advice;
 }
 
 gboolean start_gate_has_deferred(const GuestTable *table, const Guest *guest)
@@ -300,11 +430,11 @@ gboolean start_gate_has_deferred(const GuestTable *table, const Guest *guest)
 static gboolean check_may_start_by_itself(const GuestTable *table, const Guest *guest,
                                           GError **error)
 {
-    if (start_gate_needs_quorum(table, guest))
+    const StartDoubt doubt = start_gate_find_doubt(table, guest);
+    if (doubt)
         return wire_fail(error, WIRE_ERROR_STATE,
-                         "%s %s does not start by itself until %s has quorum: it may have been "
-                         "recovered on another node",
-                         guest->id, guest->summary->name, table->agent->node);
+                         "%s %s does not start by itself until %s has quorum: %s", guest->id,
+                         guest->summary->name, table->agent->node, start_doubt_describe(doubt));
     return guest_originals_check_not_held(table, guest, error);
 }
 
@@ -359,8 +489,9 @@ static gboolean on_tick(gpointer user)
     if (gate->had_quorum) {
         update_held_list(gate);
         update_autostart_list(gate);
+        remove_marks_if_due(gate);
     } else if (awaits_quorum(gate)) {
-        list_backups_if_due(gate);
+        read_marks_if_due(gate);
     }
 
     save_held_list(gate);
@@ -393,6 +524,6 @@ void start_gate_free(StartGate *gate)
     g_hash_table_unref(gate->autostart);
     g_hash_table_unref(gate->deferred);
     g_hash_table_unref(gate->opened);
-    json_decref(gate->backed_up);
+    json_decref(gate->marks);
     g_free(gate);
 }

@@ -10,7 +10,10 @@
  * autostart
  *
  * The agent then makes up for these starts (guest/lifecycle/boot.h). A person's guest.start
- * opens the gate for that guest until it stops. */
+ * opens the gate for that guest until it stops.
+ *
+ * Before that first quorum, a guest with local disks starts if the shared backup storages have
+ * no mark of its recovery (agent/backup/recovery_mark.h). */
 #pragma once
 
 #include "agent/guest/inventory/guests.h"
@@ -27,9 +30,29 @@ gboolean start_gate_check(const char *native, GError **error);
 /* Whether the gate has stopped the autostart of libvirt or LXC for this guest (NULL: for any)
  * before this agent began. */
 gboolean start_gate_has_deferred(const GuestTable *table, const Guest *guest);
-/* Whether the guest must not start by itself before this node has had quorum, as other nodes
- * may have access to its disks or to a backup. */
-gboolean start_gate_needs_quorum(const GuestTable *table, const Guest *guest);
+
+/* Why a guest must not start by itself before its node has had quorum. */
+typedef enum {
+    START_DOUBT_NONE,
+    START_DOUBT_SHARED, /* its disks are */
+    START_DOUBT_MARKED,
+    START_DOUBT_MIGRATED,
+    START_DOUBT_UNREAD,   /* the marks are unknown */
+    START_DOUBT_OLD_NODE, /* it has a shared backup, and some node writes no marks */
+} StartDoubt;
+
+/* Returns START_DOUBT_NONE once this node has had quorum. */
+StartDoubt start_gate_find_doubt(const GuestTable *table, const Guest *guest);
+/* Returns a static clause about the guest; NULL for START_DOUBT_NONE. */
+const char *start_doubt_describe(StartDoubt doubt);
+/* Returns a new array with a text for each guest that has local disks, and would still wait for
+ * quorum at the next boot. backups: the rows of backup.list, or NULL. */
+json_t *start_gate_list_advice(const Agent *agent, const json_t *backups);
+
+/* Whether a mark can decide the start of that guest, which may be on any node. */
+gboolean start_gate_relies_on_marks(const GuestTable *table, int number);
+/* Returns a new array with the names of the storages on which the node looks for marks. */
+json_t *start_gate_list_mark_storages(const Agent *agent, const char *node);
 
 /* The RequestHandler of guest.start. */
 void start_gate_serve_start(Request *request);

@@ -59,6 +59,7 @@ const WireMethod wire_methods_doctor[] = {
          "findings",
          RETURNS(FIELD("node", TEXT, "the node"), FIELD("cluster", STRING, "its cluster"),
                  FIELD("checks", INTEGER, "the number of checks"),
+                 FIELD("advice", STRINGS, "remarks that are no findings", .since = "0.5.0"),
                  FIELD("accepted", JSON, "the accepted findings, as in doctor.accepted")),
          LISTS({"findings", "finding", finding_fields})),
     READ("problem.list", NULL, "the alarms, and the faults that the periodic checks have found",

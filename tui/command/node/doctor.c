@@ -19,6 +19,15 @@ typedef struct {
     int failure_status; /* exit status for the last failed node query; 0 if none */
 } Report;
 
+static void print_advice(const CommandContext *cmd, const json_t *answer)
+{
+    if (!command_is_human_output(cmd))
+        return;
+
+    STRINGS_EACH (advice, doctor_check_result(answer).advice)
+        command_print_notice("note: %s", advice);
+}
+
 /* Returns the merged findings of all nodes. */
 static json_t *collect_doctor_findings(const CommandContext *cmd, Report *report,
                                        GError **error)
@@ -37,6 +46,7 @@ static json_t *collect_doctor_findings(const CommandContext *cmd, Report *report
         if (answer) {
             report->nodes++;
             report->checks = MAX(report->checks, doctor_check_result(answer).checks);
+            print_advice(cmd, answer);
         } else {
             WireErrorCode code = wire_error_code(failure);
             if (code != WIRE_ERROR_METHOD)
