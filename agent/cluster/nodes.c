@@ -5,6 +5,7 @@
 #include "agent/core/inventory.h"
 #include "agent/store/document.h"
 #include "backend/base/each.h"
+#include "backend/base/text.h"
 #include "backend/net/address.h"
 #include "backend/net/link.h"
 #include "backend/wire/compat.h"
@@ -185,14 +186,11 @@ static void record_default_compat_mode(const Store *store, StoreTransaction *tra
 {
     static const char upgraded[] = "{\"from\":\"0.1.0\"}";
 
-    if (store_get(store, COMPAT) || store_get(store, UPGRADED))
+    if (store_get(store, COMPAT) || !cluster_nodes_skipped_0_4(store))
         return;
 
     const char *mode = cluster_nodes_default_compat_mode(store);
-    if (g_str_equal(mode, COMPAT_NONE))
-        return;
-
-    g_autofree char *text = g_strdup_printf("{\"mode\":\"%s\"}", mode);
+    g_autofree char *text = g_strdup_printf("{\"mode\":\"%s\",\"skipped_0_4\":true}", mode);
     store_transaction_put(transaction, COMPAT, text, strlen(text));
     if (g_str_equal(mode, COMPAT_0_1))
         store_transaction_put(transaction, UPGRADED, upgraded, strlen(upgraded));
@@ -407,6 +405,19 @@ const char *cluster_nodes_default_compat_mode(const Store *store)
             return COMPAT_NONE;
     }
     return mode;
+}
+
+gboolean cluster_nodes_skipped_0_4(const Store *store)
+{
+    g_autoptr(json_t) recorded = document_read(store, COMPAT, NULL);
+    if (json_object_size(recorded) > 0)
+        return wire_get_boolean(recorded, "skipped_0_4", FALSE);
+
+    g_autoptr(GArray) nodes = read_stored_nodes(store);
+    ARRAY_EACH (const StoredNode, node, nodes)
+        if (!text_is_any(node->record.agent, "0.1.0", "0.2.0", "0.3.0"))
+            return FALSE;
+    return nodes->len > 0;
 }
 
 char *cluster_nodes_find_with_release(const Store *store, const char *release)

@@ -13,9 +13,9 @@
  * keeps only its own document.
  *
  *    cluster/upgraded  {"from":"0.1.0"}
- *    cluster/compat    {"mode":"0.2"}, or "0.1"
+ *    cluster/compat    {"mode":"0.2","skipped_0_4":true}; the mode is one that 0.4.0 knows
  *
- * The first newer agent in a cluster of 0.1.0 or 0.2.0 writes these together with its own
+ * The first newer agent in a cluster of 0.1.0 to 0.3.0 writes these together with its own
  * document, which would otherwise erase the evidence. 0.3.0 knows only the first, and takes its
  * existence to mean 0.1.0; 0.2.0 knows neither. */
 #pragma once
@@ -61,8 +61,11 @@ json_t *cluster_nodes_read_document(const Store *store, const char *name);
  * Also TRUE for a 0.1.0 agent that has never reached libvirt. */
 gboolean cluster_nodes_runs_prerelease(const Store *store, const char *name);
 /* Returns the mode (backend/wire/compat.h) that keeps the behaviour of the newest release that
- * this cluster, or single node, ran before the upgrade. The string is static. */
+ * this cluster, or single node, ran before the upgrade, but without the differences of 0.3.0.
+ * The string is static. */
 const char *cluster_nodes_default_compat_mode(const Store *store);
+/* Whether that release was 0.3.0 or older, so that those differences apply too. */
+gboolean cluster_nodes_skipped_0_4(const Store *store);
 /* Returns the name (g_free) of a node whose agent has exactly that version, or NULL. */
 char *cluster_nodes_find_with_release(const Store *store, const char *release);
 /* Returns the name (g_free) of a node whose agent is older than `release` ("0.2.0"), or NULL.

@@ -11,17 +11,23 @@
 
 #include <glib.h>
 
-/* The modes. The first three are the values of the setting. */
+/* The modes. The first four are the values of the setting. */
 #define COMPAT_NONE "none"
+#define COMPAT_0_3  "0.3" /* the differences of 0.3.0 */
 #define COMPAT_0_2  "0.2" /* the differences of 0.2.0 */
 #define COMPAT_0_1  "0.1" /* those of 0.1.0 and of 0.2.0 */
 /* Only those of 0.1.0. That is what the value 0.1 meant to 0.3.0, so a cluster in which 0.3.0
  * has run keeps this mode until `compat` is set again. */
 #define COMPAT_0_1_ONLY "0.1-only"
+/* Appended to one of the last three, it adds the differences of 0.3.0. A cluster in which 0.4.0
+ * has run lacks it until `compat` is set again. 0.4.0 would take such a mode for "none", so on
+ * the wire and in the store it is a member of its own. */
+#define COMPAT_AND_0_3 "+0.3"
 
-/* The differences between 0.1.0 and later releases, each with what 0.1.0 did.
+/* The differences, by the last release that had the old behaviour, each with what that did.
  * docs/upgrading.md has a row for each. */
 typedef enum {
+    COMPAT_ROWS_OF_0_1,
     COMPAT_CREATE_DEFAULTS,  /* qm and pct create took the defaults of `gantry guest create` */
     COMPAT_CONFIG_KEYS,      /* 0.1.0 listed guest config keys that the user never set */
     COMPAT_VOLUME_IDS,       /* a disk's ID was local:images/vm-100-disk-0.qcow2 */
@@ -41,10 +47,8 @@ typedef enum {
     COMPAT_CREATE_PARAMS, /* a guest create task's parameters included mac and address */
     COMPAT_NOTIFY_ALARM,  /* failed notifications all shared one warning, named "notify" */
     COMPAT_TABLES,        /* some tables had different columns and headings in 0.1.0 */
-} CompatDifference;
 
-/* The differences between 0.2.0 and later releases, each with what 0.2.0 did. */
-typedef enum {
+    COMPAT_ROWS_OF_0_2,
     COMPAT_CLOSED_ZONES,     /* a simple zone made through the API did not reach the LAN */
     COMPAT_SUBNET_GATEWAY,   /* a subnet without a gateway got its first address as one */
     COMPAT_OLD_SETTINGS,     /* a rollback or restore in place brought the old settings back */
@@ -61,7 +65,16 @@ typedef enum {
     COMPAT_PURGE_JOBS,       /* qm destroy --purge left the guest in backup jobs */
     COMPAT_BORROWED_DISK,    /* a borrowed disk was its lender's again once it was detached */
     COMPAT_TABLES_0_2,       /* some tables had fewer columns, or other headings */
-} CompatDifference02;
+
+    COMPAT_ROWS_OF_0_3,
+    COMPAT_DETACHED_PORT,   /* a port that had left its bridge stayed outside */
+    COMPAT_SHORT_HOST_NAME, /* a container's /etc/hosts lacked the search domain */
+    COMPAT_SHELL_EXITS,     /* an application that is a shell had no input, and ended */
+    COMPAT_VOLUME_OWNER,    /* an application's empty volume belonged to root */
+    COMPAT_SECTOR_SIZE,     /* a passed-through disk always had sectors of 512 bytes */
+    COMPAT_VMX_ISO,         /* the import of a .vmx left its CD drives empty */
+    COMPAT_TABLES_0_3,      /* guest removal had no column NODE */
+} CompatDifference;
 
 /* NULL or an unknown mode means COMPAT_NONE. */
 void compat_set_emulated_release(const char *mode);
@@ -71,7 +84,14 @@ const char *compat_get_emulated_release(void);
  * `compat_mode`. Each may be NULL. The result is static, or is `mode`. */
 const char *compat_mode_of_agent(const char *version, const char *setting, const char *mode);
 
-/* Returns whether the given feature must behave as it did in release 0.1.0. */
-gboolean compat_emulates_gantry_0_1(CompatDifference difference);
-/* The same for 0.2.0. */
-gboolean compat_emulates_gantry_0_2(CompatDifference02 difference);
+/* Returns the mode that also has the differences of 0.3.0, as a static string. */
+const char *compat_mode_add_0_3(const char *mode);
+gboolean compat_mode_has_0_3(const char *mode);
+/* Return a mode's value of the setting, and of the field `compat_mode`, as static strings. */
+const char *compat_mode_to_setting(const char *mode);
+const char *compat_mode_to_field(const char *mode);
+
+/* Returns whether this process must show the old behaviour. */
+gboolean compat_emulates(CompatDifference difference);
+#define compat_emulates_gantry_0_1 compat_emulates
+#define compat_emulates_gantry_0_2 compat_emulates

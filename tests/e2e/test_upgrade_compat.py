@@ -61,6 +61,14 @@ def follows_0_2(lab, node, name):
     return "<genid" not in lab.run("virsh", "dumpxml", name, node=node)
 
 
+def follows_0_3(lab, node, name):
+    """Whether a new container's /etc/hosts lacks its search domain, as in 0.3.0."""
+    lab.gantry("guest", "create", "ct", name, "--template", f"{lab('image').split()[-1]}/rootfs.tar",
+               "--searchdomain", "example.org", "--node", node, node=node)
+    hosts = lab.sh("cat $(sed -n 's|^lxc.rootfs.path[^/]*||p' /var/lib/lxc/$1/config)/etc/hosts", name, node=node)
+    return "example.org" not in hosts
+
+
 def cluster(lab, release):
     lab("up", "--apart", 3)
     for node in ["node1", "node2"]:
@@ -84,6 +92,7 @@ def rolling(lab):
     switch(lab, "node2")
     same("it stays on when the last node is upgraded", ["0.1", "0.1"], [setting(lab, "node1"), setting(lab, "node2")])
     same("0.1 includes 0.2", True, follows_0_2(lab, "node2", "win"))
+    same("and 0.3", True, follows_0_3(lab, "node2", "box"))
     lab("gantry", "-H", "node1", "cluster", "join", "node3", "--yes")
     becomes("a new node that joins takes it over", "0.1", lambda: setting(lab, "node3"))
     same("and behaves so", 2048, memory_of_new_vm(lab, "node3", 303))
@@ -164,7 +173,9 @@ def from_0_3(lab):
     cluster(lab, "0.2.0")
     switch(lab, "node2", "0.3.0")
     switch(lab, "node1")
-    same("it stays off where 0.3.0 has run", ("none", False), (setting(lab, "node1"), follows_0_2(lab, "node1", "a")))
+    same("it is 0.3 where 0.3.0 has run", ("0.3", False, True),
+         (setting(lab, "node1"), follows_0_2(lab, "node1", "a"), follows_0_3(lab, "node1", "box")))
+    same("which that node does not take for an older one", "none", setting(lab, "node2"))
     lib.refused("0.2 waits for the node with 0.3.0", "state", "node2", lab.rpc(), "cluster.settings_set", compat="0.2")
 
     lab.gantry("cluster", "settings", "--compat", "0.1", node="node2")
@@ -176,11 +187,51 @@ def from_0_3(lab):
     for node, how in ("node1", "was set"), ("node3", "turned itself on"):
         same(f"a 0.1 that {how} under 0.3.0 means what it did", ("0.1", 2048, False),
              (setting(lab, node), memory_of_new_vm(lab, node, 300), follows_0_2(lab, node, "b")))
+        same("with the defaults of 0.3.0", True, follows_0_3(lab, node, "crate"))
         lab.run("qm", "set", 300, "--description", "text ", node=node)
         config = lab.run("pvesh", "get", f"/nodes/{node}/qemu/300/config", "--output-format", "json", node=node)
         same("in Proxmox's API too", "text", json.loads(config)["description"])
         lab.gantry("cluster", "settings", "--compat", "0.1", node=node)
         same("set again, it includes 0.2", True, follows_0_2(lab, node, "c"))
+
+
+def from_0_4(lab):
+    cluster(lab, "0.3.0")
+    switch(lab, "node2", "0.4.0")
+    switch(lab, "node1")
+    same("it stays off where 0.4.0 has run", ("none", False), (setting(lab, "node1"), follows_0_3(lab, "node1", "a")))
+    lib.refused("0.3 waits for the node with 0.4.0", "state", "node2", lab.rpc(), "cluster.settings_set", compat="0.3")
+
+    lab.gantry("cluster", "settings", "--compat", "0.2", node="node2")
+    switch(lab, "node2")
+    install(lab, "node3", "0.2.0")
+    switch(lab, "node3", "0.4.0")
+    switch(lab, "node3")
+    for node, how in ("node1", "was set"), ("node3", "turned itself on"):
+        same(f"a 0.2 that {how} under 0.4.0 means what it did", ("0.2", True, False),
+             (setting(lab, node), follows_0_2(lab, node, "b"), follows_0_3(lab, node, "c")))
+        lab.gantry("cluster", "settings", "--compat", "0.2", node=node)
+        same("set again, it includes 0.3", True, follows_0_3(lab, node, "d"))
+
+
+def boot_beside_0_4(lab):
+    """0.4.0 recovers guests without a mark."""
+    cluster(lab, "0.4.0")
+    switch(lab, "node1")
+    lab.gantry("storage", "add", "common", "dir", "--path", "/srv/shared", "--shared")
+    for name in ("saved", "unsaved"):
+        lab.gantry("guest", "create", "ct", name, "--template", f"{lab('image').split()[-1]}/rootfs.tar", "--onboot",
+                   "--storage", "local", "--node", "node1")
+    lab.gantry("backup", "run", "saved", "--storage", "common")
+    same("the doctor remarks on one guest", 1, len(lab.rpc().call("doctor.check")["advice"]))
+
+    lab.sh("echo earlier >/var/lib/gantry/boot")
+    for act, node in ("off", "node1"), ("off", "node2"), ("on", "node1"):
+        lab("fault", act, node)
+    rpc = lab.agent_session()
+    until(lambda: rpc.state("unsaved") == "running", "the guest without a backup runs")
+    rpc.await_tasks()
+    same("the other waits for quorum", "stopped", rpc.state("saved"))
 
 
 def single_0_2(lab):
@@ -242,9 +293,10 @@ def bucket_beside_0_3(lab):
 
 
 def build_releases(_lab):
-    for release in ["0.1.0", "0.2.0", "0.3.0"]:
+    for release in ["0.1.0", "0.2.0", "0.3.0", "0.4.0"]:
         build(COMMITS[release])
 
 
-SCENARIOS = [rolling, beside_0_2, from_0_2, from_0_3, single_0_2, start_order_of_0_3, bucket_beside_0_3]
+SCENARIOS = [rolling, beside_0_2, from_0_2, from_0_3, from_0_4, boot_beside_0_4, single_0_2, start_order_of_0_3,
+             bucket_beside_0_3]
 lib.run_cases([in_own_lab(scenario) for scenario in SCENARIOS], nodes=0, prepare=build_releases)

@@ -21,6 +21,8 @@ enum { CELL_MAX = 64 };
 /* ---- which columns are printed ---- */
 
 #define LAST_PIPED_RELEASE "0.3.0" /* never raise it */
+/* The `since` of a column that 0.4.0 printed into pipes all the same. */
+#define PIPED_BY_0_4 "0.4.0, piped"
 
 static struct {
     gboolean wide;
@@ -51,13 +53,15 @@ static gboolean is_printed(const CommandColumn *column)
         return TRUE;
     if (isatty(STDOUT_FILENO) || prompts_are_shown_in_tui_dialog())
         return TRUE;
-    if (strverscmp(column->since, LAST_PIPED_RELEASE) > 0)
+
+    const gboolean is_of_0_4 = g_str_equal(column->since, PIPED_BY_0_4);
+    if (!is_of_0_4 && strverscmp(column->since, LAST_PIPED_RELEASE) > 0)
         return FALSE;
 
     if (settings.load_compat)
         settings.load_compat(settings.cmd);
     settings.load_compat = NULL;
-    return !compat_emulates_gantry_0_2(COMPAT_TABLES_0_2);
+    return !compat_emulates(is_of_0_4 ? COMPAT_TABLES_0_3 : COMPAT_TABLES_0_2);
 }
 
 /* ---- cells ---- */
@@ -352,9 +356,9 @@ static gboolean is_array_of_objects(const json_t *value)
 static const struct {
     const char *list, *member, *since;
 } later_members[] = {
-    {"volumes", "file_size", "0.3.0"},
-    {"volumes", "deleted_guest", "0.3.0"},
-    {"volumes", "growth", "0.4.0"},
+    {"volumes", "file_size", "0.3.0"}, {"volumes", "deleted_guest", "0.3.0"},
+    {"volumes", "growth", "0.4.0"},    {"files", "node", PIPED_BY_0_4},
+    {"kept", "node", PIPED_BY_0_4},
 };
 
 static const char *find_release_of_member(const char *list, const char *member)

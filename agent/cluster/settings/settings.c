@@ -7,6 +7,7 @@
 #include "agent/store/document.h"
 #include "agent/task/manager.h"
 #include "backend/base/error.h"
+#include "backend/base/text.h"
 #include "backend/ha/lease.h"
 #include "backend/net/address.h"
 #include "backend/wire/compat.h"
@@ -28,16 +29,12 @@ static const struct {
 
 /* A member of the document, stored with `compat`. A value that 0.3.0 has set lacks it. */
 #define INCLUDES_0_2 "compat_includes_0_2"
+/* Likewise, for 0.4.0. It repeats the value, so that it lapses when an older node sets another.
+ * 0.3 is stored as "none" with this member: older nodes would take 0.3 for "unset". */
+#define INCLUDES_0_3 "compat_includes_0_3"
 
-static const char *compat_value_of_mode(const char *mode)
+static json_t *setting_default(guint index)
 {
-    return g_str_equal(mode, COMPAT_0_1_ONLY) ? COMPAT_0_1 : mode;
-}
-
-static json_t *setting_default(const Store *store, guint index)
-{
-    if (g_str_equal(defaults[index].name, "compat"))
-        return json_string(compat_value_of_mode(cluster_nodes_default_compat_mode(store)));
     return defaults[index].word ? json_string(defaults[index].word)
                                 : json_integer(defaults[index].number);
 }
@@ -58,8 +55,11 @@ json_t *cluster_settings_get_all(const Store *store)
     for (guint i = 0; i < G_N_ELEMENTS(defaults); i++) {
         json_t *value = find_explicit_value(document, defaults[i].name);
         json_object_set_new(all, defaults[i].name,
-                            value ? json_incref(value) : setting_default(store, i));
+                            value ? json_incref(value) : setting_default(i));
     }
+
+    wire_set_string(all, "compat",
+                    compat_mode_to_setting(cluster_settings_get_compat_mode(store)));
     return all;
 }
 
@@ -92,11 +92,22 @@ const char *cluster_settings_get_compat_mode(const Store *store)
     g_autoptr(json_t) document = document_read(store, CLUSTER_SETTINGS_PATH, NULL);
     const char *value = json_string_value(find_explicit_value(document, "compat"));
 
+    if (value && wire_get_boolean(document, INCLUDES_0_2, FALSE)) {
+        if (g_str_equal(value, wire_get_string(document, INCLUDES_0_3, "")))
+            return compat_mode_add_0_3(value);
+        return g_intern_string(value);
+    }
+
+    /* It is unset, or was set under 0.3.0. */
+    const char *mode = g_intern_string(value);
     if (!value)
-        return cluster_nodes_default_compat_mode(store);
-    if (g_str_equal(value, COMPAT_0_1) && !wire_get_boolean(document, INCLUDES_0_2, FALSE))
-        return COMPAT_0_1_ONLY;
-    return g_intern_string(value);
+        mode = cluster_nodes_default_compat_mode(store);
+    else if (g_str_equal(value, COMPAT_0_1))
+        mode = COMPAT_0_1_ONLY;
+
+    if (cluster_nodes_skipped_0_4(store))
+        return compat_mode_add_0_3(mode);
+    return mode;
 }
 
 static void publish_compat_mode(const Agent *agent, const char *mode)
@@ -104,8 +115,8 @@ static void publish_compat_mode(const Agent *agent, const char *mode)
     json_t *fields = json_pack("{s:n,s:n}", "compat", "compat_mode");
 
     if (!g_str_equal(mode, COMPAT_NONE)) {
-        wire_set_string(fields, "compat", compat_value_of_mode(mode));
-        wire_set_string(fields, "compat_mode", mode);
+        wire_set_string(fields, "compat", compat_mode_to_setting(mode));
+        wire_set_string(fields, "compat_mode", compat_mode_to_field(mode));
     }
     inventory_update(agent->inventory, OBJECT_NODE, agent->node, fields);
 }
@@ -152,19 +163,32 @@ static gboolean unset_settings(json_t *document, WireStrings names, GError **err
     return TRUE;
 }
 
-/* 0.3.0 would take the value 0.2 for "unset", and might turn to 0.1. */
+/* 0.3.0 would take the value 0.2 for "unset", and 0.4.0 would ignore 0.3. */
 static gboolean check_nodes_know_compat(const Store *store, const char *value, GError **error)
 {
-    if (g_strcmp0(value, COMPAT_0_2) != 0)
+    if (!value || !text_is_any(value, COMPAT_0_2, COMPAT_0_3))
         return TRUE;
 
-    g_autofree char *node = cluster_nodes_find_with_release(store, "0.3.0");
+    const char *release = g_str_equal(value, COMPAT_0_2) ? "0.3.0" : "0.4.0";
+    g_autofree char *node = cluster_nodes_find_with_release(store, release);
     if (node)
         return wire_fail_field(error, WIRE_ERROR_STATE, "compat",
-                               "cannot set compat to 0.2: %s runs Gantry 0.3.0, which lacks "
+                               "cannot set compat to %s: %s runs Gantry %s, which lacks "
                                "that value. Upgrade it first",
-                               node);
+                               value, node, release);
     return TRUE;
+}
+
+static void put_compat(json_t *document, const char *value)
+{
+    const char *stored = g_str_equal(value, COMPAT_0_3) ? COMPAT_NONE : value;
+    wire_set_string(document, "compat", stored);
+    wire_set_boolean(document, INCLUDES_0_2, TRUE);
+
+    if (g_str_equal(value, COMPAT_NONE))
+        (void)json_object_del(document, INCLUDES_0_3);
+    else
+        wire_set_string(document, INCLUDES_0_3, stored);
 }
 
 StoreTransaction *cluster_settings_build_change(const Store *store, gpointer user,
@@ -189,12 +213,12 @@ StoreTransaction *cluster_settings_build_change(const Store *store, gpointer use
     if (!check_nodes_know_compat(store, set.compat, error))
         return NULL;
 
-    if (set.compat)
-        wire_set_boolean(document, INCLUDES_0_2, TRUE);
     for (guint i = 0; i < G_N_ELEMENTS(defaults); i++) {
         json_t *value = json_object_get(params, defaults[i].name);
         if (value)
             json_object_set(document, defaults[i].name, value);
     }
+    if (set.compat)
+        put_compat(document, set.compat);
     return document_replace(store, CLUSTER_SETTINGS_PATH, document);
 }

@@ -8,6 +8,7 @@
 #include "backend/base/io.h"
 #include "backend/storage/filesystem/layer.h"
 #include "backend/storage/handle.h"
+#include "backend/wire/compat.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -76,7 +77,7 @@ static void check_ports(const GuestHealthProbe *probe, json_t *obstacles)
 
 gboolean guest_health_should_reconnect(const GuestHealthProbe *probe)
 {
-    if (!probe->live)
+    if (!probe->live || compat_emulates(COMPAT_DETACHED_PORT))
         return FALSE;
 
     gboolean has_detached_port = FALSE;

@@ -5,6 +5,7 @@
 #include "backend/base/text.h"
 #include "backend/guest/kvm/backup/live.h"
 #include "backend/guest/kvm/disk.h"
+#include "backend/wire/compat.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -196,6 +197,9 @@ static gboolean has_gpt_for_usual_sectors(const char *device)
 
 static guint64 choose_first_sector_size(const char *device)
 {
+    if (compat_emulates(COMPAT_SECTOR_SIZE))
+        return USUAL_SECTOR;
+
     const guint64 size = read_sector_size(device);
     if (size > USUAL_SECTOR && has_gpt_for_usual_sectors(device))
         return USUAL_SECTOR;

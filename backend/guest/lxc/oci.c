@@ -5,6 +5,7 @@
 #include "backend/guest/lxc/rootfs.h"
 #include "backend/guest/lxc/template/image.h"
 #include "backend/guest/spec/application.h"
+#include "backend/wire/compat.h"
 #include "backend/wire/message.h"
 #include "backend/wire/values/variables.h"
 #include "init/protocol.h"
@@ -50,6 +51,17 @@ static gboolean install_busybox(const char *root, const char *busybox,
 
 /* ---- the application ---- */
 
+/* A start works without the agent, so `compat` decides at the creation. An update keeps that.
+ */
+static gboolean should_close_input(const GuestSpec *spec)
+{
+    if (!guest_is_application(spec))
+        return compat_emulates(COMPAT_SHELL_EXITS);
+
+    g_auto(GuestLaunch) launch = guest_application_resolve(spec);
+    return launch.closes_input;
+}
+
 static gboolean set_image_fields(GuestSpec *spec, const char *template, const LxcImage *image,
                                  GError **error)
 {
@@ -58,6 +70,8 @@ static gboolean set_image_fields(GuestSpec *spec, const char *template, const Lx
     g_autoptr(json_t) config = json_object();
     for (size_t i = 0; i < G_N_ELEMENTS(keys); i++)
         (void)json_object_set(config, keys[i], json_object_get(image->config, keys[i]));
+    if (should_close_input(spec))
+        wire_set_boolean(config, "OpenStdin", FALSE);
 
     g_autofree char *text = json_dumps(config, JSON_COMPACT | JSON_SORT_KEYS);
     if (strlen(text) > GUEST_APPLICATION_BYTES_MAX)

@@ -90,6 +90,7 @@ GuestLaunch guest_application_resolve(const GuestSpec *spec)
         .user = g_strdup(choose(spec->run_as, image, "User")),
         .directory = g_build_filename("/", choose(spec->workdir, image, "WorkingDir"), NULL),
         .stop_signal = stop_signal ? stop_signal : SIGTERM,
+        .closes_input = json_is_false(json_object_get(image, "OpenStdin")),
     };
 }
 

@@ -25,6 +25,7 @@ typedef struct {
     json_t *variables; /* see backend/wire/values/variables.h */
     char *user, *directory;
     int stop_signal;
+    gboolean closes_input; /* even a shell gets none: oci_config has "OpenStdin": false */
 } GuestLaunch;
 
 GuestLaunch guest_application_resolve(const GuestSpec *spec);

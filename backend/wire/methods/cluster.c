@@ -83,10 +83,10 @@ static const WireParameter settings_parameters[] = {
      .unit = "s", .since = "0.3.0",
      .help = "how long guests wait for a slow node after the whole cluster was off" BY_DEFAULT(
          "300")},
-    {"compat", WIRE_TYPE_STRING, false, .choices = "none|0.1|0.2", .label = "Behave as release",
-     .since = "0.3.0",
+    {"compat", WIRE_TYPE_STRING, false, .choices = "none|0.1|0.2|0.3",
+     .label = "Behave as release", .since = "0.3.0",
      .help = "where releases differ, behave like this release so that its scripts keep "
-             "working" BY_DEFAULT("0.1 or 0.2 after an upgrade from that release")},
+             "working" BY_DEFAULT("0.1, 0.2 or 0.3 after an upgrade from that release")},
     {"unset", WIRE_TYPE_STRINGS, false, 1, 16, .help = "settings to reset to their defaults"},
     REVISION,
     END_OF_PARAMETERS};
@@ -170,6 +170,8 @@ const WireMethod wire_methods_cluster[] = {
                RETURNS(FIELD("settings", JSON, "the effective values"),
                        FIELD("compat_mode", STRING,
                              "the setting compat, or 0.1-only if its 0.1 does not include 0.2"),
+                       FIELD("compat_includes_0_3", BOOLEAN,
+                             "the cluster keeps the defaults of 0.3.0", .since = "0.5.0"),
                        FIELD("set", STRINGS, "the names of those that were set explicitly"),
                        FIELD("revision", INTEGER, "for cluster.settings_set"))),
     STORED("cluster.settings_set", ADMIN, settings_parameters, "changes cluster-wide settings",

@@ -59,6 +59,8 @@ void command_load_compat_setting(const CommandContext *cmd)
         const char *setting =
             wire_get_string(cluster_settings_result(answer).settings, "compat", NULL);
         const char *mode = wire_get_string(answer, "compat_mode", NULL);
+        if (cluster_settings_result(answer).compat_includes_0_3)
+            mode = compat_mode_add_0_3(mode);
         compat_set_emulated_release(compat_mode_of_agent(peer->agent, setting, mode));
         return;
     }

@@ -101,7 +101,7 @@ static GString *format_settings(const GuestSpec *spec)
     add_entry(settings, "restart", spec->restart);
 
     /* A shell ignores some of the signals that are meant for an image's server. */
-    const gboolean waits = ends_with_interpreter(launch.command);
+    const gboolean waits = !launch.closes_input && ends_with_interpreter(launch.command);
     add_entry(settings, "input", waits ? "open" : "");
     add_number(settings, "signal", waits && !spec->stop_signal ? SIGHUP : launch.stop_signal);
 
