@@ -43,7 +43,7 @@ static const ObjectField node_fields[] = {
     {"maintenance", "boolean", NULL, "the node was drained, and gets no guests"},
     {"members", "integer", NULL, "cluster nodes that this node sees, including itself"},
     {"cluster_size", "integer", NULL, "nodes that the cluster has"},
-    {"compat", "string", NULL, "the release whose behaviour the cluster keeps: 0.1 or 0.2"},
+    {"compat", "string", NULL, "the release whose behaviour the cluster keeps: 0.1 to 0.3"},
     {"compat_mode", "string", NULL, "the same, or 0.1-only if 0.1 does not include 0.2"},
     {"peers", "objects", NULL,
      "the nodes of the cluster, each with name, addresses, member (whether it is online), and "

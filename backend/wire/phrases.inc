@@ -167,7 +167,9 @@
 {"migration.receive", "Receive {@} from another node", "{@} arrived from another node"},
 {"migration.cancel", "Cancel a migration", "The migration is being cancelled"},
 {"recovery.look", "Find the guests of {node|a lost node}"},
+{"recovery.marks", "Read the marks of recoveries"},
 {"recovery.take", "Take over {@}", "{@} taken over"},
+{"recovery.unmark", "Remove the marks of recoveries"},
 {"recovery.supersede", "Record the recovery of {@}", "Recovery of {@} recorded"},
 {"recovery.start", "Start {@} after its recovery", "{@} started after its recovery"},
 
