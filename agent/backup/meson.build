@@ -24,7 +24,7 @@ agent_sources += files(
   'predecessors.c',
   'prune.c',
   'storage.c',
-  'recovery_mark.c',
+  'recovery/mark.c',
   'restore.c',
   'restore_all.c',
   'firewall_rules.c',

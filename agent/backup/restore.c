@@ -3,7 +3,7 @@
 #include "agent/backup/firewall_rules.h"
 #include "agent/backup/live/begin.h"
 #include "agent/backup/live/monitor.h"
-#include "agent/backup/recovery_mark.h"
+#include "agent/backup/recovery/mark.h"
 #include "agent/backup/storage.h"
 #include "agent/backup/tasks.h"
 #include "agent/guest/create/create.h"

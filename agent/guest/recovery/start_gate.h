@@ -13,7 +13,7 @@
  * opens the gate for that guest until it stops.
  *
  * Before that first quorum, a guest with local disks starts if the shared backup storages have
- * no mark of its recovery (agent/backup/recovery_mark.h). */
+ * no mark of its recovery (agent/backup/recovery/mark.h). */
 #pragma once
 
 #include "agent/guest/inventory/guests.h"

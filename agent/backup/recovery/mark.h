@@ -1,4 +1,4 @@
-/* backup/recovery_mark - tells a node that boots without quorum which of its guests were
+/* recovery/mark - tells a node that boots without quorum which of its guests were
  * restored elsewhere meanwhile (guest/recovery/start_gate.h).
  *
  * A mark is a tiny backup in the group host/recovered-NUMBER-DIGEST, where DIGEST stands for

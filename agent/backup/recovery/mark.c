@@ -1,4 +1,4 @@
-#include "agent/backup/recovery_mark.h"
+#include "agent/backup/recovery/mark.h"
 
 #include "agent/backup/owner.h"
 #include "agent/backup/storage.h"
@@ -17,14 +17,15 @@
 
 #include <string.h>
 
-#define PREFIX    "host/recovered-"
-#define PARAMETER "recovery_mark"
+#define PREFIX "host/recovered-"
 
 enum { DEADLINE = 60000 /* ms */ };
 
 /* guest, node: the original's. storages: those that its node reads. */
 #define PLANNED_MARK(X) X(STRING, group) X(TEXT, guest) X(TEXT, node) X(STRINGS, storages)
 WIRE_STRUCT(PlannedMark, planned_mark, PLANNED_MARK)
+#define ADDED(X) X(JSON, recovery_mark)
+WIRE_STRUCT(Added, added, ADDED)
 
 /* suffix: of this node's marks. */
 #define MARK_SEARCH(X) X(JSON, catalog) X(STRINGS, storages) X(TEXT, suffix)
@@ -150,7 +151,7 @@ void recovery_mark_plan(const Agent *agent, json_t *params, const char *saved_na
                               .guest = original.id,
                               .node = original.node,
                               .storages = wire_strings_from_json(storages)};
-    json_object_set_new(params, PARAMETER, planned_mark_json(&mark));
+    json_object_set_new(params, "recovery_mark", planned_mark_json(&mark));
 }
 
 static gboolean put_mark(BackupStore *store, const PlannedMark *mark, const Job *job,
@@ -168,7 +169,7 @@ static gboolean put_mark(BackupStore *store, const PlannedMark *mark, const Job 
 
     g_autofree char *text = g_strdup_printf(
         "%s was recovered elsewhere: keep this until %s is back", mark->guest, mark->node);
-    if (!backup_writer_add_blob(writer, "recovery.blob", text, strlen(text), error))
+    if (!backup_writer_add_blob(writer, "mark.blob", text, strlen(text), error))
         return FALSE;
 
     g_autoptr(json_t) unprotected = json_pack("{s:s}", "notes", text);
@@ -207,7 +208,7 @@ static gboolean mark_storage(const json_t *catalog, const char *name, const Plan
 /* One mark is enough, since the node starts nothing until it has read all its storages. */
 static gboolean mark_storages(const TaskRequest *request, const Job *job, GError **error)
 {
-    const PlannedMark mark = planned_mark(json_object_get(request->params, PARAMETER));
+    const PlannedMark mark = planned_mark(added(request->params).recovery_mark);
     g_autoptr(GError) first = NULL;
     guint marked = 0;
 
@@ -242,7 +243,7 @@ void recovery_mark_confirm(const TaskRequest *request, const Job *job, json_t *r
     job_warn(job,
              "%s. If %s boots without quorum, it may start the original too: keep it off until "
              "it can reach the cluster",
-             failure->message, planned_mark(json_object_get(request->params, PARAMETER)).node);
+             failure->message, planned_mark(added(request->params).recovery_mark).node);
     wire_set_boolean(result, "unmarked", TRUE);
 }
 
