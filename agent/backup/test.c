@@ -7,6 +7,7 @@
 #include "backend/base/text.h"
 #include "backend/guest/backup/boot_test.h"
 #include "backend/storage/drivers/files.h"
+#include "backend/wire/quote.h"
 
 #include <string.h>
 
@@ -120,6 +121,7 @@ gboolean backup_test_run_and_record_result(const TaskRequest *request, BackupSto
     }
 
     g_autofree char *outcome = verdict.text;
+    g_autoptr(json_t) quote = verdict.quote;
     record_boot_test_in_backup_notes(store, backup, &verdict, job);
 
     if (!backup_test_remove_leftover_guest(request, journal, error))
@@ -127,9 +129,13 @@ gboolean backup_test_run_and_record_result(const TaskRequest *request, BackupSto
     if (!job_save_journal(job, NULL, error))
         return FALSE;
 
-    if (!verdict.passed)
-        return wire_fail(error, WIRE_ERROR_FAILED, "backup %s failed its boot test: %s", backup,
-                         outcome);
+    if (!verdict.passed) {
+        wire_error_set(error, WIRE_ERROR_FAILED, "backup %s failed its boot test: %s", backup,
+                       outcome);
+        wire_error_take_quote(error, g_steal_pointer(&quote));
+        return FALSE;
+    }
+
     *text = g_strdup_printf("%s boots: %s", backup, outcome);
     return TRUE;
 }

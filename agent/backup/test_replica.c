@@ -13,6 +13,7 @@
 #include "backend/guest/migration/ops.h"
 #include "backend/storage/clone.h"
 #include "backend/storage/handle.h"
+#include "backend/wire/quote.h"
 #include "backend/wire/remedy.h"
 
 typedef struct {
@@ -112,6 +113,7 @@ static gboolean run_replica_test(const TaskRequest *request, const Job *job, jso
     const gboolean judged =
         backup_test_boot(request, &replica.source, copy_disk, journal, job, &verdict, error);
     g_autofree char *text = verdict.text;
+    g_autoptr(json_t) quote = verdict.quote;
     g_bytes_unref(replica.source.nvram);
     g_bytes_unref(replica.source.tpm);
     if (!judged)
@@ -122,10 +124,14 @@ static gboolean run_replica_test(const TaskRequest *request, const Job *job, jso
     if (!job_save_journal(job, NULL, error))
         return FALSE;
 
-    if (!verdict.passed)
-        return wire_fail(error, WIRE_ERROR_FAILED,
-                         "the replica of %s on %s failed its boot test: %s", request->name,
-                         site.own, text);
+    if (!verdict.passed) {
+        wire_error_set(error, WIRE_ERROR_FAILED,
+                       "the replica of %s on %s failed its boot test: %s", request->name,
+                       site.own, text);
+        wire_error_take_quote(error, g_steal_pointer(&quote));
+        return FALSE;
+    }
+
     *result = json_pack(
         "{s:[o]}", "remarks",
         json_sprintf("the replica of %s on %s boots: %s", request->name, site.own, text));

@@ -3,6 +3,7 @@
 #include "agent/core/inventory.h"
 #include "backend/base/text.h"
 #include "backend/wire/message.h"
+#include "backend/wire/quote.h"
 #include "backend/wire/remedy.h"
 
 /* Percent at which an alarm is raised, and below which it is cleared. */
@@ -14,6 +15,7 @@ typedef struct {
     EventSeverity severity;
     json_t *remedy; /* as it was raised; JSON null: the default */
     json_t *guests; /* JSON null: one cause */
+    json_t *quote;  /* or NULL */
     gint64 news_time;
     gboolean held;
 } Alarm;
@@ -34,6 +36,7 @@ static void alarm_free(gpointer data)
     g_free(alarm->first_text);
     json_decref(alarm->remedy);
     json_decref(alarm->guests);
+    json_decref(alarm->quote);
     g_free(alarm);
 }
 
@@ -81,6 +84,7 @@ static void publish_alarm(AlarmTable *alarms, const Problem *problem, gboolean i
     wire_set_string(fields, "severity", problem->severity == EVENT_ERROR ? "error" : "warning");
     wire_set_string(fields, "object", problem->object);
     wire_set_string(fields, "text", problem->text);
+    quote_set(fields, problem->quote);
     if (is_new)
         wire_set_integer(fields, "since", wire_now_unix_seconds());
     json_object_set_new(fields, REMEDY_MEMBER, choose_remedy(alarms, problem));
@@ -92,6 +96,8 @@ static void publish_alarm(AlarmTable *alarms, const Problem *problem, gboolean i
 static gboolean is_unchanged(const Alarm *alarm, const Problem *problem)
 {
     if (alarm->severity != problem->severity || !g_str_equal(alarm->text, problem->text))
+        return FALSE;
+    if (alarm->quote != problem->quote && !json_equal(alarm->quote, problem->quote))
         return FALSE;
     if (!json_equal(alarm->remedy, problem->remedy ? problem->remedy : json_null()))
         return FALSE;
@@ -120,12 +126,13 @@ void alarms_raise_problem(AlarmTable *alarms, const Problem *problem)
                      .severity = problem->severity,
                      .remedy = problem->remedy ? json_deep_copy(problem->remedy) : json_null(),
                      .guests = problem->guests ? json_deep_copy(problem->guests) : json_null(),
+                     .quote = json_deep_copy(problem->quote),
                      .news_time = is_news ? wire_now_unix_seconds() : before->news_time,
                      .held = before && before->held};
 
     if (!before && !problem->logged_elsewhere)
-        event_log_add_with_code(alarms->agent->events, EVENT_CODE_ALARM_RAISED,
-                                problem->severity, problem->object, NULL, "%s", problem->text);
+        event_log_add_full(alarms->agent->events, problem->quote, EVENT_CODE_ALARM_RAISED,
+                           problem->severity, problem->object, NULL, "%s", problem->text);
     publish_alarm(alarms, problem, !before);
     g_hash_table_replace(alarms->raised, g_strdup(problem->key), alarm);
 }

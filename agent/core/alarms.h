@@ -23,6 +23,7 @@ typedef struct {
     EventSeverity severity;
     const char *object; /* what is affected */
     const char *text;
+    const json_t *quote; /* of the guest `object` (backend/wire/quote.h), or NULL */
     /* From REMEDY() of backend/wire/remedy.h. NULL: the default for the key, which is in
      * backend/doctor/alarms.c. */
     const json_t *remedy;

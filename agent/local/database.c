@@ -1,6 +1,7 @@
 #include "agent/local/database.h"
 
 #include "backend/wire/method.h"
+#include "backend/wire/quote.h"
 
 enum { TRIM_AUDIT_EVERY = 5000 /* entries */ };
 
@@ -34,6 +35,7 @@ static const char additions[] =
     "CREATE TABLE IF NOT EXISTS task_caller (task TEXT PRIMARY KEY NOT NULL,"
     "  caller TEXT NOT NULL) STRICT;"
     "CREATE TABLE IF NOT EXISTS event_code (event INTEGER PRIMARY KEY, code TEXT) STRICT;"
+    "CREATE TABLE IF NOT EXISTS event_output (event INTEGER PRIMARY KEY, output TEXT) STRICT;"
     "CREATE TABLE IF NOT EXISTS guest_history (id INTEGER PRIMARY KEY,"
     "  identity TEXT NOT NULL, kind TEXT NOT NULL, entry TEXT NOT NULL) STRICT;"
     "CREATE INDEX IF NOT EXISTS guest_history_kind ON guest_history (identity, kind);"
@@ -216,6 +218,10 @@ void local_db_delete_old_records(Local *local, guint task_days, DatabaseDone don
         statements,
         sql_statement_new("DELETE FROM event_code WHERE event NOT IN (SELECT id FROM event)",
                           NULL));
+    json_array_append_new(
+        statements,
+        sql_statement_new("DELETE FROM event_output WHERE event NOT IN (SELECT id FROM event)",
+                          NULL));
 
     enqueue_sql_write_statements(local, statements, done, user);
 }
@@ -254,7 +260,10 @@ void local_event_add(Local *local, const LocalEvent *event, DatabaseDone done, g
     json_t *code =
         sql_statement_new("INSERT OR REPLACE INTO event_code VALUES (last_insert_rowid(), ?)",
                           wire_json_string_new(event->code), NULL);
-    enqueue_sql_write_statements(local, json_pack("[o,o]", insert, code), done, user);
+    json_t *output =
+        sql_statement_new("INSERT OR REPLACE INTO event_output VALUES (last_insert_rowid(), ?)",
+                          json_to_sql_text_param(event->quote), NULL);
+    enqueue_sql_write_statements(local, json_pack("[o,o,o]", insert, code, output), done, user);
 }
 
 void local_history_add(Local *local, const char *identity, const char *kind,
@@ -365,6 +374,12 @@ static void queue_database_query(Local *local, Query query)
                         g_memdup2(&query, sizeof query), sql_query_free);
 }
 
+static json_t *parse_sql_column_as_json(sqlite3_stmt *statement, int column)
+{
+    const char *text = database_column_text(statement, column);
+    return text ? json_loads(text, JSON_DECODE_ANY, NULL) : NULL;
+}
+
 static json_t *column_value(sqlite3_stmt *statement, int column)
 {
     switch (sqlite3_column_type(statement, column)) {
@@ -375,6 +390,8 @@ static json_t *column_value(sqlite3_stmt *statement, int column)
     case SQLITE_NULL:
         return json_null();
     default:
+        if (g_str_equal(sqlite3_column_name(statement, column), QUOTE_MEMBER))
+            return parse_sql_column_as_json(statement, column);
         return wire_json_string_new(database_column_text(statement, column));
     }
 }
@@ -428,16 +445,11 @@ void local_event_list(Local *local, const char *before, guint limit, LocalRowsCa
                       gpointer user)
 {
     queue_paged_query(local,
-                      "SELECT id, time, severity, object, text, who, code"
+                      "SELECT id, time, severity, object, text, who, code, output"
                       "  FROM event LEFT JOIN event_code ON event_code.event = id"
+                      "  LEFT JOIN event_output ON event_output.event = id"
                       "  WHERE id < ?1 ORDER BY id DESC LIMIT ?2",
                       before, limit, done, user);
-}
-
-static json_t *parse_sql_column_as_json(sqlite3_stmt *statement, int column)
-{
-    const char *text = database_column_text(statement, column);
-    return text ? json_loads(text, JSON_DECODE_ANY, NULL) : NULL;
 }
 
 static gboolean add_history_entry(sqlite3_stmt *row, gpointer entries, GError **error)
@@ -453,6 +465,20 @@ void local_history_list(Local *local, const char *identity, const char *kind, gu
         "SELECT entry FROM guest_history WHERE identity = ?1"
         "  AND (?2 IS NULL OR kind = ?2) ORDER BY id DESC LIMIT ?3",
         wire_json_string_new(identity), wire_json_string_new(kind), json_integer(limit), NULL);
+    queue_database_query(local, (Query){.statement = statement,
+                                        .add_row = add_history_entry,
+                                        .results = json_array(),
+                                        .free_results = wire_json_free,
+                                        .on_rows = done,
+                                        .user = user});
+}
+
+void local_history_list_pool_changes(Local *local, LocalRowsCallback done, gpointer user)
+{
+    json_t *statement = sql_statement_new(
+        "SELECT json_set(entry, '$.identity', identity) FROM guest_history"
+        "  WHERE kind = 'change' AND instr(entry, '\"item\":\"pool\"') ORDER BY id",
+        NULL);
     queue_database_query(local, (Query){.statement = statement,
                                         .add_row = add_history_entry,
                                         .results = json_array(),

@@ -62,8 +62,9 @@ typedef struct {
     const char *severity; /* info, warning or error */
     const char *object;   /* or NULL */
     const char *text;
-    const char *who;  /* or NULL */
-    const char *code; /* backend/wire/event_codes.h, or NULL */
+    const char *who;     /* or NULL */
+    const char *code;    /* backend/wire/event_codes.h, or NULL */
+    const json_t *quote; /* backend/wire/quote.h, or NULL */
 } LocalEvent;
 void local_event_add(Local *local, const LocalEvent *event, DatabaseDone done, gpointer user);
 
@@ -82,6 +83,8 @@ void local_history_add(Local *local, const char *identity, const char *kind,
                        const json_t *entry);
 void local_history_list(Local *local, const char *identity, const char *kind, guint limit,
                         LocalRowsCallback done, gpointer user);
+/* Lists all guests' changes of pool, oldest first. Each entry also has the `identity`. */
+void local_history_list_pool_changes(Local *local, LocalRowsCallback done, gpointer user);
 
 /* Replaces the list of unreachable cluster nodes with {name: seconds since 1970} (stolen).
  * local_db_list_lost_nodes() returns them as rows with `node` and `since`. */

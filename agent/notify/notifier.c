@@ -14,6 +14,7 @@
 #include "backend/wire/method.h"
 #include "backend/wire/params/backup.h"
 #include "backend/wire/params/results.h"
+#include "backend/wire/quote.h"
 #include "backend/wire/struct.h"
 #include "backend/wire/task.h"
 #include "backend/wire/task_text.h"
@@ -216,6 +217,12 @@ static const char *notification_severity_name(const OutboxLine *line)
     return line->info ? "info" : "warning";
 }
 
+static void requeue_line(Target *target, const json_t *line)
+{
+    g_autofree char *text = quote_remove_pasted(json_string_value(line));
+    wire_array_add(target->lines, text);
+}
+
 static void queue_notifications_for_target(Target *target, gboolean errors_only,
                                            const GPtrArray *lines)
 {
@@ -226,9 +233,12 @@ static void queue_notifications_for_target(Target *target, gboolean errors_only,
     PTR_EACH (const OutboxLine, line, lines) {
         if ((errors_only && !line->grave && !line->info) || strcmp(line->key, own) == 0)
             continue;
+
+        /* The end of an older release's alarm repeats its text. */
+        g_autofree char *text = quote_remove_pasted(line->text);
         wire_array_add_printf(target->lines, "%s %s: %.*s%s", clock,
-                              notification_severity_name(line), LINE_BYTES, line->text,
-                              strlen(line->text) > LINE_BYTES ? "..." : "");
+                              notification_severity_name(line), LINE_BYTES, text,
+                              strlen(text) > LINE_BYTES ? "..." : "");
     }
 
     for (; json_array_size(target->lines) > target->sent + WAITING_MAX; target->lost++)
@@ -486,7 +496,7 @@ static void load_unsent_notifications(const Notifier *notifier)
         JSON_EACH (line, lines)
             if (json_is_string(line) &&
                 g_utf8_strlen(json_string_value(line), -1) > (glong)NOTIFY_CLOCK_LENGTH)
-                json_array_append(get_or_create_notify_target(notifier, name)->lines, line);
+                requeue_line(get_or_create_notify_target(notifier, name), line);
 }
 
 Notifier *notifier_new(Agent *agent)

@@ -5,6 +5,7 @@ agent_sources += files(
   'methods.c',
   'pool_roles.c',
   'privacy.c',
+  'quotes.c',
   'access_review.c',
   'role_methods.c',
   'scope.c',

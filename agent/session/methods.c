@@ -2,6 +2,7 @@
 #include "agent/agent.h"
 #include "agent/rpc/handlers.h"
 #include "agent/session/privacy.h"
+#include "agent/session/quotes.h"
 #include "agent/session/session_private.h"
 #include "backend/base/error.h"
 #include "backend/wire/params/watch.h"
@@ -45,11 +46,18 @@ static void serve_rpc_method_list(Request *request)
 
 static void send_delta_to_watcher(const char *line, size_t length, gpointer user)
 {
-    const Session *session = user;
-    if (session->watcher->confined)
-        wire_channel_send_steal(session->channel, privacy_redact_watch_event(
-                                                      session->table->agent, session->watcher,
-                                                      session->shown, line));
+    Session *session = user;
+    g_autofree char *redacted = NULL;
+    if (session->watcher->confined) {
+        redacted = privacy_redact_watch_event(session->table->agent, session->watcher,
+                                              session->shown, line);
+        line = redacted;
+        length = strlen(redacted);
+    }
+
+    char *filtered = quotes_filter_watch_event(session, line);
+    if (filtered)
+        wire_channel_send_steal(session->channel, filtered);
     else
         wire_channel_send(session->channel, line, length);
 }

@@ -59,8 +59,8 @@ static gboolean is_about_callers_guest(const Agent *agent, const Caller *caller,
     const char *id = NULL;
     for (size_t i = 0; !id && i < G_N_ELEMENTS(members); i++)
         id = wire_get_string(item, members[i], NULL);
-    return acl_role_on_guest_at_time(agent, caller->pools, id,
-                                     read_created_or_time_field(item)) != WIRE_ROLE_NONE;
+    return acl_role_on_record(agent, caller, id, read_created_or_time_field(item)) !=
+           WIRE_ROLE_NONE;
 }
 
 /* An object older than the caller's account belongs to an earlier user of that name. */

@@ -2,6 +2,7 @@
 
 #include "agent/guest/inventory/guests.h"
 #include "agent/guest/inventory/pools.h"
+#include "agent/guest/timeline/record.h"
 #include "agent/rpc/roles.h"
 #include "agent/store/paths.h"
 #include "backend/wire/params/results.h"
@@ -30,6 +31,15 @@ WireRole acl_role_on_guest_at_time(const Agent *agent, const json_t *scopes, con
         return WIRE_ROLE_NONE;
     g_autofree char *pool = acl_pool_of_guest(agent, id);
     return (WireRole)MAX(wire_get_integer(scopes, id, 0), wire_get_integer(scopes, pool, 0));
+}
+
+WireRole acl_role_on_record(const Agent *agent, const Caller *caller, const char *id,
+                            double time)
+{
+    const WireRole role = acl_role_on_guest_at_time(agent, caller->pools, id, time);
+    if (role == WIRE_ROLE_NONE || !caller->confined)
+        return role;
+    return time < timeline_get_tenancy_start(agent, id) ? WIRE_ROLE_NONE : role;
 }
 
 WireRole acl_role_on_guest(const Agent *agent, const json_t *scopes, const char *id)

@@ -12,6 +12,10 @@ WireRole acl_role_on_guest(const Agent *agent, const json_t *scopes, const char 
  * reused, so an item older than the guest is about another guest. */
 WireRole acl_role_on_guest_at_time(const Agent *agent, const json_t *scopes, const char *id,
                                    double time);
+/* Like acl_role_on_guest_at_time(), but a confined caller also has no role on what happened
+ * before the guest entered its pool. */
+WireRole acl_role_on_record(const Agent *agent, const Caller *caller, const char *id,
+                            double time);
 /* For a row of backup.list. A backup belongs to its guest or, once that is deleted, to the pool
  * that the guest was in. Both are matched by UUID, since numbers and names are reused, also by
  * other clusters on the same storage. */

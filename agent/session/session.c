@@ -1,6 +1,7 @@
 /* Sessions, their connections and their table. */
 #include "agent/rpc/roles.h"
 #include "agent/session/privacy.h"
+#include "agent/session/quotes.h"
 #include "agent/session/session_private.h"
 #include "agent/session/users.h"
 #include "backend/base/error.h"
@@ -44,9 +45,10 @@ Session *session_of_requesting_client(const Request *request)
 
 static void send_reply(const Request *request, char *line)
 {
+    if (request->caller->confined)
+        line = privacy_filter_reply(request, line);
     wire_channel_send_steal(session_of_requesting_client(request)->channel,
-                            request->caller->confined ? privacy_filter_reply(request, line)
-                                                      : line);
+                            quotes_filter_reply(request, line));
 }
 
 void session_send_error(Session *session, gint64 id, GError *error)

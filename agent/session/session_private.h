@@ -28,8 +28,9 @@ struct Session {
     guint hello_deadline;
     GArray *watches; /* of SessionWatch */
     int watch_number;
-    Caller *watcher; /* the caller's rights when it subscribed to changes; or NULL */
-    json_t *shown;   /* see privacy_redact_watch_event() */
+    Caller *watcher;         /* the caller's rights when it subscribed to changes; or NULL */
+    json_t *shown;           /* see privacy_redact_watch_event() */
+    gboolean watches_quotes; /* a watched object has had a quote: see quotes.h */
 };
 
 struct SessionTable {

@@ -216,8 +216,8 @@ static void run_read_task_log(TaskIo *work)
 {
     int tasks = task_io_open_parent_directory(work->engine, work->id, &work->error);
     if (tasks >= 0)
-        work->text = task_files_read_log(tasks, work->id, work->offset, &work->next,
-                                         &work->size, &work->error);
+        work->text = task_files_read_log(tasks, work->id, work->offset, work->masks,
+                                         &work->next, &work->size, &work->error);
 }
 
 static void on_log_read(TaskIo *work)
@@ -236,13 +236,14 @@ static void on_log_read(TaskIo *work)
         work->log_done(&piece, NULL, work->user);
 }
 
-void task_log_read(TaskEngine *engine, const char *id, guint64 offset, TaskLogRead done,
-                   gpointer user)
+void task_log_read(TaskEngine *engine, const char *id, guint64 offset, gboolean masks,
+                   TaskLogRead done, gpointer user)
 {
     task_io_enqueue(engine, id,
                     (TaskIo){.run = run_read_task_log,
                              .done = on_log_read,
                              .offset = offset,
+                             .masks = masks,
                              .log_done = done,
                              .user = user});
 }

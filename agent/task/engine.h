@@ -111,5 +111,6 @@ typedef struct {
     gboolean end; /* the task has ended, and this is the last piece of its log */
 } TaskLogChunk;
 typedef void (*TaskLogRead)(const TaskLogChunk *piece, const GError *error, gpointer user);
-void task_log_read(TaskEngine *engine, const char *id, guint64 offset, TaskLogRead done,
-                   gpointer user);
+/* masks: hides a guest's output, which older releases logged (backend/wire/quote.h). */
+void task_log_read(TaskEngine *engine, const char *id, guint64 offset, gboolean masks,
+                   TaskLogRead done, gpointer user);

@@ -133,6 +133,7 @@ struct TaskIo {
     int pidfd, watch;
     TaskSavedState on_disk;
     GHashTable *ids;
+    gboolean masks; /* see task_log_read() */
     TaskLogRead log_done;
     gpointer user;
     char *text;

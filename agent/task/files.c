@@ -8,6 +8,7 @@
 #include "backend/base/text.h"
 #include "backend/base/wait.h"
 #include "backend/wire/message.h"
+#include "backend/wire/quote.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -168,8 +169,8 @@ static size_t partial_utf8_length(const char *text, size_t size)
     return 0;
 }
 
-char *task_files_read_log(int tasks, const char *id, guint64 offset, guint64 *next,
-                          guint64 *size, GError **error)
+char *task_files_read_log(int tasks, const char *id, guint64 offset, gboolean masks,
+                          guint64 *next, guint64 *size, GError **error)
 {
     g_auto(Descriptor) directory = task_files_open_directory(tasks, id, FALSE, error);
     if (directory < 0)
@@ -178,13 +179,21 @@ char *task_files_read_log(int tasks, const char *id, guint64 offset, guint64 *ne
     g_auto(Descriptor) fd =
         openat(directory, "log", O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
     struct stat info = {0};
-    char text[TASK_LOG_PIECE];
-    ssize_t got = 0;
-    if (fd >= 0 && fstat(fd, &info) == 0)
-        got = pread(fd, text, TASK_LOG_PIECE, (off_t)MIN(offset, (guint64)info.st_size));
-
-    size_t length = got > 0 ? (size_t)got : 0;
+    if (fd >= 0)
+        (void)fstat(fd, &info);
     offset = MIN(offset, (guint64)info.st_size);
+
+    /* The offset may lie within pasted output. */
+    char bytes[QUOTE_PASTED_BYTES_MAX + TASK_LOG_PIECE];
+    const size_t before = MIN(offset, QUOTE_PASTED_BYTES_MAX);
+    ssize_t got = 0;
+    if (fd >= 0)
+        got = pread(fd, bytes, before + TASK_LOG_PIECE, (off_t)(offset - before));
+    if (masks && got > 0)
+        quote_mask_pasted(bytes, (size_t)got);
+
+    const char *text = bytes + before;
+    size_t length = got > (ssize_t)before ? (size_t)got - before : 0;
     if (offset + length < (guint64)info.st_size)
         length -= partial_utf8_length(text, length);
     *next = offset + length;

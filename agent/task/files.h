@@ -43,7 +43,8 @@ WIRE_STRUCT(TaskStatusFile, task_status_file, TASK_STATUS_FILE)
 /* result.json and outcome.json. error: a TaskFileError. */
 #define TASK_RESULT_FILE(X) X(JSON, result) X(JSON, error)
 WIRE_STRUCT(TaskResultFile, task_result_file, TASK_RESULT_FILE)
-#define TASK_FILE_ERROR(X) X(STRING, code) X(STRING, message) X(STRING, field) X(JSON, remedy_call)
+#define TASK_FILE_ERROR(X) X(STRING, code) X(STRING, message) X(STRING, field) X(JSON, remedy_call) \
+    X(JSON, output)
 WIRE_STRUCT(TaskFileError, task_file_error, TASK_FILE_ERROR)
 /* clang-format on */
 
@@ -83,8 +84,8 @@ json_t *task_files_read(int directory, const char *name, size_t max, GError **er
 gboolean task_files_append_log(int directory, guint64 max, const char *line);
 /* Reads up to TASK_LOG_PIECE bytes of the log from offset, as whole UTF-8 characters (invalid
  * bytes are replaced). *next is the offset for the next read. */
-char *task_files_read_log(int tasks, const char *id, guint64 offset, guint64 *next,
-                          guint64 *size, GError **error);
+char *task_files_read_log(int tasks, const char *id, guint64 offset, gboolean masks,
+                          guint64 *next, guint64 *size, GError **error);
 
 /* Kills the processes left in a dead task's session that have the task's identifier in their
  * environment. Waits at most two seconds for them to exit, as hung storage may block them. */

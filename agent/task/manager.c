@@ -5,6 +5,7 @@
 #include "agent/core/inventory.h"
 #include "backend/base/error.h"
 #include "backend/store/store.h"
+#include "backend/wire/quote.h"
 #include "backend/wire/remedy.h"
 #include "backend/wire/task_text.h"
 
@@ -91,17 +92,20 @@ json_t *task_manager_task_json(const TaskManager *manager, const TaskInfo *info,
         shown.result = NULL;
     }
 
-    /* The remedy is stored in the result, but shown beside the error. */
+    /* The remedy and the quote are stored in the result, but shown beside the error. */
     json_t *remedy = get_remedy(manager, &shown);
+    const json_t *quote = quote_get(shown.result);
     g_autoptr(json_t) rest = NULL;
-    if (remedy) {
+    if (remedy || quote) {
         rest = json_copy(shown.result);
         (void)json_object_del(rest, REMEDY_MEMBER);
+        (void)json_object_del(rest, QUOTE_MEMBER);
         shown.result = json_object_size(rest) ? rest : NULL;
     }
 
     json_t *object = task_info_json(&shown, full);
     json_object_set_new(object, REMEDY_MEMBER, remedy ? remedy : json_null());
+    quote_set(object, quote);
     wire_set_string(object, "node", manager->agent->node);
     return object;
 }
@@ -155,9 +159,9 @@ static void log_task_end(const TaskManager *manager, const TaskInfo *info)
         event_log_add(events, warning ? EVENT_WARNING : EVENT_INFO, info->object, info->owner,
                       "%s%s%s", outcome, warning ? ". Warning: " : "", warning ? warning : "");
     else if (info->state == TASK_FAILED)
-        event_log_add_with_code(events, EVENT_CODE_TASK_FAILED, EVENT_ERROR, info->object,
-                                info->owner, "Could not %s: %s", wanted,
-                                info->error ? info->error : "the reason is not known");
+        event_log_add_full(events, quote_get(info->result), EVENT_CODE_TASK_FAILED, EVENT_ERROR,
+                           info->object, info->owner, "Could not %s: %s", wanted,
+                           info->error ? info->error : "the reason is not known");
     else
         event_log_add(events, EVENT_INFO, info->object, info->owner, "Cancelled: %s", title);
 }

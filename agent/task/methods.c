@@ -87,8 +87,9 @@ static void on_log(const TaskLogChunk *piece, const GError *error, gpointer user
 static void serve_task_log_read(Request *request)
 {
     const TaskLogParams params = task_log_params(request->params);
-    task_log_read(task_manager_get_engine(request->agent->tasks), params.task,
-                  (guint64)params.offset, on_log, request);
+    task_log_read(
+        task_manager_get_engine(request->agent->tasks), params.task, (guint64)params.offset,
+        !wire_role_permits(request->caller->role, WIRE_ROLE_OPERATOR), on_log, request);
 }
 
 /* Cancelling needs the same role as starting. Tasks that only the cluster's agents start need

@@ -3,6 +3,7 @@
 #include "backend/base/io.h"
 #include "backend/base/source.h"
 #include "backend/base/text.h"
+#include "backend/wire/quote.h"
 #include "backend/wire/remedy.h"
 
 #include <signal.h>
@@ -362,10 +363,11 @@ static void set_task_error_from_result_file(Task *task, TaskFileError error)
     set_error(task, code, "%s", message);
     task->info->field = g_strdup(error.field);
 
-    /* The result is stored with the task, so the remedy outlasts a restart of the agent. */
-    if (json_is_object(error.remedy_call))
+    /* The result is stored with the task, so these outlast a restart of the agent. */
+    if (json_is_object(error.remedy_call) || json_is_object(error.output))
         wire_json_unref_and_set(&task->info->result,
-                                json_pack("{s:O}", REMEDY_MEMBER, error.remedy_call));
+                                json_pack("{s:O*,s:O*}", REMEDY_MEMBER, error.remedy_call,
+                                          QUOTE_MEMBER, error.output));
 }
 
 /* Adds the warnings of the task and of its recovery to the result, however the task ended. */
@@ -427,8 +429,9 @@ static void fail_or_recover_task(Task *task, const TaskSavedState *on_disk)
     if (outcome) {
         text_set_printf(&task->info->error, "%s; %s", task->info->error, outcome);
         wire_json_unref_and_set(&task->info->result,
-                                json_pack("{s:s,s:o*}", "outcome", outcome, REMEDY_MEMBER,
-                                          remedy_copy_from(task->info->result)));
+                                json_pack("{s:s,s:o*,s:O*}", "outcome", outcome, REMEDY_MEMBER,
+                                          remedy_copy_from(task->info->result), QUOTE_MEMBER,
+                                          quote_get(task->info->result)));
     }
 
     merge_warnings(task->info, on_disk);

@@ -1,5 +1,6 @@
 #include "backend/base/error.h"
 
+#include "backend/base/error_quote.h"
 #include "backend/base/error_remedy.h"
 #include "backend/base/error_reported.h"
 #include "backend/base/text.h"
@@ -8,7 +9,7 @@
 
 typedef struct {
     char *field;
-    json_t *remedy;
+    json_t *remedy, *quote;
     gboolean recoded; /* `reported` is set */
     WireErrorCode reported;
 } WireErrorPrivate;
@@ -23,12 +24,14 @@ static void wire_error_private_copy(const WireErrorPrivate *from, WireErrorPriva
     *to = *from;
     to->field = g_strdup(from->field);
     to->remedy = json_deep_copy(from->remedy);
+    to->quote = json_deep_copy(from->quote);
 }
 
 static void wire_error_private_clear(WireErrorPrivate *private)
 {
     g_clear_pointer(&private->field, g_free);
     g_clear_pointer(&private->remedy, json_decref);
+    g_clear_pointer(&private->quote, json_decref);
 }
 
 G_DEFINE_EXTENDED_ERROR(WireError, wire_error)
@@ -126,6 +129,25 @@ json_t *wire_error_get_remedy(const GError *error)
     if (!error || error->domain != WIRE_ERROR)
         return NULL;
     return wire_error_get_private(error)->remedy;
+}
+
+void wire_error_take_quote(GError **error, json_t *quote)
+{
+    if (!error || !*error || (*error)->domain != WIRE_ERROR) {
+        json_decref(quote);
+        return;
+    }
+
+    WireErrorPrivate *private = wire_error_get_private(*error);
+    json_decref(private->quote);
+    private->quote = quote;
+}
+
+json_t *wire_error_get_quote(const GError *error)
+{
+    if (!error || error->domain != WIRE_ERROR)
+        return NULL;
+    return wire_error_get_private(error)->quote;
 }
 
 WireErrorCode wire_error_code(const GError *error)

@@ -177,6 +177,7 @@ static const ObjectField task_fields[] = {
      "the warnings in one line; warnings in the result lists them separately"},
     {"log_size", "integer", "bytes", "the size of the task's log"},
     {"remedy_call", "object", NULL, "what to do about the error: method, params and node"},
+    {"output", "string", NULL, "the guest's last lines, for those who may read its log"},
     {NULL, NULL, NULL, NULL},
 };
 
@@ -190,6 +191,7 @@ static const ObjectField event_fields[] = {
     {"code", "string", NULL,
      "task-failed, alarm-raised, alarm-cleared or other; null if logged before 0.4.0"},
     {"who", "string", NULL, "the user who caused the event, if any"},
+    {"output", "string", NULL, "the guest's last lines, for those who may read its log"},
     {NULL, NULL, NULL, NULL},
 };
 
@@ -201,6 +203,7 @@ static const ObjectField alarm_fields[] = {
     {"text", "string", NULL, "what is wrong and what to do"},
     {"remedy_call", "object", NULL, "what to do: method, params and node"},
     {"since", "integer", "s since 1970", "when it began"},
+    {"output", "string", NULL, "the guest's last lines, for those who may read its log"},
     {NULL, NULL, NULL, NULL},
 };
 

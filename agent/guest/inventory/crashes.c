@@ -67,11 +67,18 @@ static void clear_interruption_marker(const Agent *agent, Guest *guest)
 static void set_restart_alarm(const Agent *agent, const Guest *guest, const char *failure)
 {
     g_autofree char *key = g_strconcat("restarting/", guest->id, NULL);
-    if (failure)
-        alarms_raise(agent->alarms, EVENT_WARNING, key, guest->id, "%s is being restarted: %s",
-                     guest->summary->name, failure);
-    else
+    if (!failure) {
         alarms_clear_by_key(agent->alarms, key);
+        return;
+    }
+
+    g_autofree char *text =
+        g_strdup_printf("%s is being restarted: %s", guest->summary->name, failure);
+    alarms_raise_problem(agent->alarms, &(Problem){.key = key,
+                                                   .severity = EVENT_WARNING,
+                                                   .object = guest->id,
+                                                   .text = text,
+                                                   .quote = guest->summary->quote});
 }
 
 void guest_clear_crash_alarms(const GuestTable *table, Guest *guest)
@@ -200,9 +207,17 @@ void guest_detect_crash(const GuestTable *table, Guest *guest, gboolean was_acti
         return;
     }
     g_autofree char *key = g_strconcat(crashed ? "crashed/" : "ended/", guest->id, NULL);
+    g_autofree char *text =
+        g_strdup_printf("%s %s, and is still down%s%s", guest->summary->name,
+                        crashed ? "crashed" : "stopped unexpectedly", failure ? ": " : "",
+                        failure ? failure : "");
+
     /* Log no separate event for a crash, which already has an error event. */
-    alarms_raise_full(agent->alarms, crashed ? EVENT_ERROR : EVENT_WARNING, key, guest->id,
-                      crashed, "%s %s, and is still down%s%s", guest->summary->name,
-                      crashed ? "crashed" : "stopped unexpectedly", failure ? ": " : "",
-                      failure ? failure : "");
+    alarms_raise_problem(agent->alarms,
+                         &(Problem){.key = key,
+                                    .severity = crashed ? EVENT_ERROR : EVENT_WARNING,
+                                    .object = guest->id,
+                                    .text = text,
+                                    .quote = guest->summary->quote,
+                                    .logged_elsewhere = crashed});
 }

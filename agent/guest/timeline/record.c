@@ -4,11 +4,13 @@
 #include "agent/guest/disks/lookup.h"
 #include "agent/guest/inventory/guests_private.h"
 #include "agent/guest/timeline/changes.h"
+#include "agent/guest/timeline/tenancy.h"
 #include "agent/storage/catalog.h"
 #include "agent/store/guest_record.h"
 #include "agent/task/manager.h"
 #include "backend/wire/params/guest.h"
 #include "backend/wire/params/results.h"
+#include "backend/wire/quote.h"
 #include "backend/wire/task_text.h"
 
 #include <string.h>
@@ -17,6 +19,7 @@ enum { TEXT_MAX = 1024 /* bytes */ };
 
 struct Timeline {
     GuestTable *table;
+    Tenancy *tenancy;
     json_t *causes;   /* key of a task or request at work -> Cause, oldest first */
     GHashTable *seen; /* guest ID -> read_attributes() as JSON text, which is smaller */
 };
@@ -171,7 +174,10 @@ static json_t *describe_failure(const TaskInfo *task)
     g_autofree char *wanted = task_text_lowercase_first(title);
     g_autofree char *text = g_strdup_printf("Could not %s: %s", wanted,
                                             tells_why ? task->error : "see the task's log");
-    return entry_new("fault", text);
+    json_t *entry = entry_new("fault", text);
+    if (tells_why)
+        quote_set(entry, quote_get(task->result));
+    return entry;
 }
 
 void timeline_on_task_ended(Agent *agent, const TaskInfo *task)
@@ -219,12 +225,14 @@ void timeline_on_request_succeeded(const Request *request, const json_t *result)
                entry);
 }
 
-static void on_fault(const char *object, const char *text, gpointer timeline)
+static void on_fault(const char *object, const char *text, const json_t *quote,
+                     gpointer timeline)
 {
     if (!guest_number_in_id(object))
         return;
 
     g_autoptr(json_t) entry = entry_new("fault", text);
+    quote_set(entry, quote);
     save_entry(timeline, &(Cause){.guest = object}, entry);
 }
 
@@ -290,9 +298,16 @@ void timeline_observe_guest(Timeline *timeline, const Guest *guest)
 
     char *text = json_dumps(attributes, JSON_COMPACT);
     const char *before = g_hash_table_lookup(timeline->seen, guest->id);
+    if (g_strcmp0(before, text) != 0)
+        tenancy_observe_guest(timeline->tenancy, guest);
     if (before && !g_str_equal(before, text))
         save_attribute_changes(timeline, guest, before, attributes);
     g_hash_table_replace(timeline->seen, g_strdup(guest->id), text);
+}
+
+double timeline_get_tenancy_start(const Agent *agent, const char *id)
+{
+    return tenancy_get_start(agent->guests->timeline->tenancy, id);
 }
 
 void timeline_forget_guest(Timeline *timeline, const char *id)
@@ -349,6 +364,7 @@ Timeline *timeline_new(GuestTable *table)
     Timeline *timeline = g_new(Timeline, 1);
     *timeline =
         (Timeline){.table = table,
+                   .tenancy = tenancy_new(table),
                    .causes = json_object(),
                    .seen = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, free)};
     event_log_watch_faults(table->agent->events, on_fault, timeline);
@@ -358,6 +374,7 @@ Timeline *timeline_new(GuestTable *table)
 void timeline_free(Timeline *timeline)
 {
     event_log_watch_faults(timeline->table->agent->events, NULL, NULL);
+    tenancy_free(timeline->tenancy);
     json_decref(timeline->causes);
     g_hash_table_unref(timeline->seen);
     g_free(timeline);

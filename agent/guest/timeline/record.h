@@ -19,6 +19,9 @@ typedef struct Timeline Timeline;
 Timeline *timeline_new(GuestTable *table);
 void timeline_free(Timeline *timeline);
 
+/* See tenancy_get_start(). */
+double timeline_get_tenancy_start(const Agent *agent, const char *id);
+
 /* Hooks for agent/tables.c. A task may be announced repeatedly. It has ended only once its
  * effects have been observed. */
 void timeline_on_task_active(Agent *agent, const TaskInfo *task);

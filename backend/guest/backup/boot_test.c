@@ -6,6 +6,7 @@
 #include "backend/base/wait.h"
 #include "backend/guest/backup/backup.h"
 #include "backend/storage/tree/tree.h"
+#include "backend/wire/quote.h"
 
 #include <fcntl.h>
 #include <string.h>
@@ -27,6 +28,7 @@ static void boot_test_clear(BootTest *test)
     g_free(test->name);
     g_free(test->uuid);
     g_free(test->verdict.text);
+    json_decref(test->verdict.quote);
     g_string_free(test->line, TRUE);
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(BootTest, boot_test_clear)
@@ -269,9 +271,11 @@ gboolean boot_test_run(const GuestSettings *settings, RestoreSource *source, Boo
         return wire_pass(error, &failure);
 
     g_autofree char *line = wire_text_sanitize(test.line->str, -1, FALSE);
-    if (!test.verdict.passed && *line)
-        job_log(job, "the last line on the test copy's console: %s", line);
-    *verdict = (BootVerdict){test.verdict.passed, g_steal_pointer(&test.verdict.text)};
+    if (!test.verdict.passed && !test.verdict.quote)
+        test.verdict.quote = quote_new(line, (double)g_get_real_time() / G_USEC_PER_SEC);
+
+    *verdict = test.verdict;
+    test.verdict = (BootVerdict){0};
     return TRUE;
 }
 

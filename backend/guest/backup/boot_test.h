@@ -15,7 +15,8 @@
 
 typedef struct {
     gboolean passed;
-    char *text; /* "its agent answered after 12 s"; the caller frees it */
+    char *text;    /* "its agent answered after 12 s"; the caller frees it */
+    json_t *quote; /* a failed copy's last output (wire/quote.h), or NULL; likewise */
 } BootVerdict;
 
 /* Copies a disk of source->spec into the directory, as a raw file or a file tree, and points

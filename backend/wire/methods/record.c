@@ -20,6 +20,7 @@ FIELDS(history_fields, FIELD("time", NUMBER, "when it happened", "TIME", AS_WHEN
        FIELD("snapshot", STRING, "the snapshot's name"),
        FIELD("backup", STRING, "the backup's identifier"),
        FIELD("changes", JSON, "the settings that changed"),
+       FIELD("output", STRING, "the guest's last lines, for those who may read its log"),
        FIELD("undo", JSON, "method and params that undo it, or go back to it"),
        FIELD("obstacle", STRING, "why there is no such call"));
 

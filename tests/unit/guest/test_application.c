@@ -6,6 +6,7 @@
 #include "backend/guest/lxc/spec/spec.h"
 #include "backend/storage/tree/tree.h"
 #include "backend/wire/message.h"
+#include "backend/wire/quote.h"
 #include "backend/wire/values/variables.h"
 
 #include <signal.h>
@@ -143,8 +144,12 @@ static void test_failures(void)
         write_file(native, LXC_APPLICATION_LOG, cases[i].log);
         g_autofree char *failure = lxc_application_find_failure(native, cases[i].runs);
         g_assert_cmpint(failure != NULL, ==, cases[i].has_failed);
-        if (failure)
-            g_assert_true(g_str_has_suffix(failure, ": bad | key (secret)"));
+        if (!failure)
+            continue;
+
+        g_autoptr(json_t) quote = lxc_application_quote_last_lines(native);
+        g_assert_cmpstr(quote_of(quote).lines, ==, "bad | key (secret)");
+        g_assert_null(strstr(failure, "bad"));
     }
     g_assert_true(dir_tree_remove(native, NULL));
 }

@@ -216,7 +216,7 @@ static const char *read_log(Fixture *fixture, const char *id)
 
     do {
         fixture->log_read = FALSE;
-        task_log_read(fixture->engine, id, fixture->log_next, on_log, fixture);
+        task_log_read(fixture->engine, id, fixture->log_next, FALSE, on_log, fixture);
         WAIT_FOR(fixture->log_read);
     } while (!fixture->log_end);
     return fixture->log->str;

@@ -4,12 +4,14 @@
 #include "backend/base/io.h"
 #include "backend/base/wait.h"
 #include "backend/guest/lxc/application/config.h"
+#include "backend/guest/lxc/application/cut.h"
 #include "backend/guest/lxc/application/supply.h"
 #include "backend/guest/lxc/container.h"
 #include "backend/guest/lxc/spec/config.h"
 #include "backend/guest/lxc/spec/spec.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
+#include "backend/wire/quote.h"
 #include "init/protocol.h"
 
 #include <fcntl.h>
@@ -51,9 +53,10 @@ static void prepend_range(GString *text, int file, guint64 begin, guint64 end)
 }
 
 /* Reads the last `max` bytes after the cursor into the empty text, and moves the cursor to the
- * end. `seam` is put between the two files. Returns whether the text begins at the cursor. */
-static gboolean read_log(const char *native, Cursor *cursor, gsize max, const char *seam,
-                         GString *text)
+ * end. `seam` is put between the two files. Returns whether the text begins at the cursor.
+ * since: see cut.h. */
+static gboolean read_log(const char *native, Cursor *cursor, double since, gsize max,
+                         const char *seam, GString *text)
 {
     static const char *const names[] = {LXC_APPLICATION_LOG, LXC_APPLICATION_OLD_LOG};
     const Cursor from = *cursor;
@@ -68,14 +71,16 @@ static gboolean read_log(const char *native, Cursor *cursor, gsize max, const ch
             break;
 
         const guint64 size = (guint64)status.st_size;
+        const guint64 cut = lxc_cut_find_offset(file, since);
+        const guint64 visible = size - MIN(size, cut);
         if (!newer)
             *cursor = (Cursor){.inode = status.st_ino, .offset = size};
-        else if (max > 0)
+        else if (max > 0 && visible > 0)
             g_string_prepend(text, seam);
         newer = status.st_ino;
 
         const gboolean has_cursor = status.st_ino == from.inode && from.offset <= size;
-        const guint64 unread = has_cursor ? size - from.offset : size;
+        const guint64 unread = has_cursor ? MIN(size - from.offset, visible) : visible;
         const guint64 length = MIN(unread, max);
         max -= length;
         prepend_range(text, file, size - length, size);
@@ -85,11 +90,16 @@ static gboolean read_log(const char *native, Cursor *cursor, gsize max, const ch
     return FALSE;
 }
 
-GString *lxc_application_read_tail(const char *native)
+static GString *read_tail(const char *native, double since)
 {
     GString *text = g_string_new(NULL);
-    (void)read_log(native, &(Cursor){0}, TAIL_BYTES, "", text);
+    (void)read_log(native, &(Cursor){0}, since, TAIL_BYTES, "", text);
     return text;
+}
+
+GString *lxc_application_read_tail(const char *native)
+{
+    return read_tail(native, LXC_CUT_LAST);
 }
 
 void lxc_application_log_start(const char *native)
@@ -181,6 +191,10 @@ static void hold_back_partial_character(GString *text, Cursor *cursor)
     g_string_truncate(text, text->len - length);
 }
 
+/* The agent adds this for a caller who may not read what is earlier. */
+#define ADDED_PARAMS(X) X(NUMBER, since)
+WIRE_STRUCT(AddedParams, added_params, ADDED_PARAMS)
+
 json_t *lxc_application_read_output(const GuestSettings *settings, const char *native,
                                     const json_t *params, GError **error)
 {
@@ -216,7 +230,9 @@ json_t *lxc_application_read_output(const GuestSettings *settings, const char *n
     /* Ask first: once the monitor is gone, the log is complete. */
     const gboolean runs = lxc_monitor_is_listening(native);
     g_autoptr(GString) bytes = g_string_new(NULL);
-    const gboolean is_whole = read_log(native, &cursor, REPLY_BYTES, ROTATION_NOTICE, bytes);
+    const double since = added_params(params).since;
+    const gboolean is_whole =
+        read_log(native, &cursor, since, REPLY_BYTES, ROTATION_NOTICE, bytes);
     if (runs)
         hold_back_partial_character(bytes, &cursor);
 
@@ -269,7 +285,7 @@ static void apply_record(LxcApplicationState *state, const GMatchInfo *record,
     }
 }
 
-LxcApplicationState lxc_application_read_state(const char *native)
+static LxcApplicationState parse_state(const GString *tail)
 {
     /* A record may follow a line that the application did not end. */
     static const char pattern[] =
@@ -277,7 +293,6 @@ LxcApplicationState lxc_application_read_state(const char *native)
         "\\E(?<time>[0-9TZ:-]{20}) (?<event>starting|started|exited|stopped)"
         "( status=(?<status>\\d{1,3}))?( restart=(?<delay>\\d{1,4}))?[^\\n]{0,80}\\n";
 
-    g_autoptr(GString) tail = lxc_application_read_tail(native);
     g_autofree char *text = g_utf8_make_valid(tail->str, (gssize)tail->len);
     g_autoptr(GRegex) regex = g_regex_new(pattern, G_REGEX_RAW, 0, NULL);
     g_autoptr(GMatchInfo) record = NULL;
@@ -295,6 +310,12 @@ LxcApplicationState lxc_application_read_state(const char *native)
     return state;
 }
 
+LxcApplicationState lxc_application_read_state(const char *native)
+{
+    g_autoptr(GString) tail = read_tail(native, LXC_CUT_NONE);
+    return parse_state(tail);
+}
+
 void lxc_application_state_clear(LxcApplicationState *state)
 {
     g_free(state->last_words);
@@ -302,7 +323,7 @@ void lxc_application_state_clear(LxcApplicationState *state)
 }
 
 /* Masks before it cuts, so that no part of a secret remains. */
-static char *quote_last_lines(const char *native, const char *output)
+static char *join_last_lines(const char *native, const char *output)
 {
     g_autofree char *config = lxc_config_load(native, NULL);
     if (!config)
@@ -326,7 +347,26 @@ static char *quote_last_lines(const char *native, const char *output)
     return g_strconcat("...", g_utf8_offset_to_pointer(joined->str, excess), NULL);
 }
 
-char *lxc_application_describe_exit(const char *native, const LxcApplicationState *state)
+json_t *lxc_application_quote_last_lines(const char *native)
+{
+    /* Read the time first: a later one could pass a former pool's lines off as new. */
+    g_auto(Descriptor) file = open_log(native, LXC_APPLICATION_LOG, O_RDONLY);
+    struct stat status;
+    if (fstat(file, &status) < 0)
+        return NULL;
+
+    g_autoptr(GString) tail = read_tail(native, LXC_CUT_LAST);
+    g_auto(LxcApplicationState) state =
+        tail->len ? parse_state(tail) : lxc_application_read_state(native);
+    if (!state.last_words)
+        return NULL;
+
+    g_autofree char *lines = join_last_lines(native, state.last_words);
+    const double written = (double)status.st_mtim.tv_sec + (double)status.st_mtim.tv_nsec / 1e9;
+    return quote_new(lines, written);
+}
+
+char *lxc_application_describe_exit(const LxcApplicationState *state)
 {
     GString *text = g_string_new(NULL);
     g_string_printf(text, "its application exited with status %d", state->status);
@@ -334,11 +374,6 @@ char *lxc_application_describe_exit(const char *native, const LxcApplicationStat
     const char *signal = state->status > 128 ? sigabbrev_np(state->status - 128) : NULL;
     if (signal)
         g_string_append_printf(text, " (SIG%s)", signal);
-
-    g_autofree char *lines =
-        quote_last_lines(native, state->last_words ? state->last_words : "");
-    if (*lines)
-        g_string_append_printf(text, " after printing: %s", lines);
     return g_string_free(text, FALSE);
 }
 
@@ -354,7 +389,7 @@ char *lxc_application_find_failure(const char *native, gboolean container_runs)
     if (state.restarted && wire_now_unix_seconds() - state.restarted >= INIT_STABLE_SECONDS)
         return NULL;
 
-    return lxc_application_describe_exit(native, &state);
+    return lxc_application_describe_exit(&state);
 }
 
 gboolean lxc_application_wait_until_up(const char *native, int seconds, const Job *job,
@@ -367,8 +402,10 @@ gboolean lxc_application_wait_until_up(const char *native, int seconds, const Jo
         const gboolean runs = lxc_monitor_is_listening(native);
         g_auto(LxcApplicationState) state = lxc_application_read_state(native);
         if (state.has_exited) {
-            g_autofree char *reason = lxc_application_describe_exit(native, &state);
-            return wire_fail(error, WIRE_ERROR_FAILED, "%s", reason);
+            g_autofree char *reason = lxc_application_describe_exit(&state);
+            wire_error_set(error, WIRE_ERROR_FAILED, "%s", reason);
+            wire_error_take_quote(error, lxc_application_quote_last_lines(native));
+            return FALSE;
         }
         if (!runs)
             return wire_fail(error, WIRE_ERROR_FAILED, "the container has stopped");

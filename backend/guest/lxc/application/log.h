@@ -10,7 +10,7 @@
 /* Appends the record that makes those of earlier starts void. */
 void lxc_application_log_start(const char *native);
 
-/* Returns the log's last 128 KiB as they are; empty if there is none. */
+/* Returns the log's last 128 KiB since the last change of pool, as they are. */
 GString *lxc_application_read_tail(const char *native);
 
 /* Implements GuestDriver.read_output. */
@@ -30,15 +30,18 @@ LxcApplicationState lxc_application_read_state(const char *native);
 void lxc_application_state_clear(LxcApplicationState *state);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(LxcApplicationState, lxc_application_state_clear)
 
-/* Returns one line (g_free) with the exit status and the last lines, whose secrets are masked.
- */
-char *lxc_application_describe_exit(const char *native, const LxcApplicationState *state);
+/* Returns a new quote (backend/wire/quote.h) of the lines before the last exit, or NULL. The
+ * user's values are masked. It never spans a change of pool. */
+json_t *lxc_application_quote_last_lines(const char *native);
+
+/* Returns one line (g_free) with the exit status. */
+char *lxc_application_describe_exit(const LxcApplicationState *state);
 
 /* Returns GuestSummary.failure: such a line if a failure has stopped the container, or if the
  * application has not run for INIT_STABLE_SECONDS since. */
 char *lxc_application_find_failure(const char *native, gboolean container_runs);
 
 /* For a container that was just started: waits until its application has run for that long.
- * Fails with WIRE_ERROR_FAILED at its first exit, whatever the restart policy. */
+ * Fails with WIRE_ERROR_FAILED and a quote at its first exit, whatever the restart policy. */
 gboolean lxc_application_wait_until_up(const char *native, int seconds, const Job *job,
                                        GError **error);

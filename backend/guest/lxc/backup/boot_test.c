@@ -92,7 +92,8 @@ static void wait_for_application(BootTest *test, const char *native)
         const gboolean runs = lxc_monitor_is_listening(native);
         g_auto(LxcApplicationState) state = lxc_application_read_state(native);
         if (state.status != 0)
-            test->verdict.text = lxc_application_describe_exit(native, &state);
+            test->verdict = (BootVerdict){.text = lxc_application_describe_exit(&state),
+                                          .quote = lxc_application_quote_last_lines(native)};
         else if (state.has_exited)
             boot_test_set_verdict(test, TRUE, "its application finished");
         else if (!runs)
