@@ -14,8 +14,9 @@ typedef struct {
 #define HARDWARE                                                                               \
     "ostype sockets cores cpu cpulimit cpuunits memory balloon swap numa bios secureboot tpm " \
     "machine machine_type scsi_controller vga serial agent rng iothread "
-#define SYSTEM      "nameserver searchdomain user password sshkeys shell upgrade userdata "
-#define APPLICATION "env env_file entrypoint command run_as workdir stop_signal restart "
+#define SYSTEM "nameserver searchdomain user password sshkeys shell upgrade userdata "
+#define APPLICATION                                                                            \
+    "env env_file entrypoint command run_as workdir stop_signal restart share_data "
 #define BACKUP                                                                                 \
     "storage notes chunk_size full full_days freeze_timeout no_freeze mode stop_timeout "      \
     "format exclude_disks exclude_paths bandwidth test_timeout "

@@ -1,6 +1,7 @@
 #include "backend/guest/parts.h"
 
 #include "backend/base/text.h"
+#include "backend/guest/backup/binds.h"
 #include "backend/guest/refs.h"
 #include "backend/guest/spec/fields.h"
 #include "backend/guest/spec/pending.h"
@@ -230,6 +231,37 @@ static void choose_restored_disk_storages(GuestTransition *transition, GuestPart
     }
 }
 
+static gboolean makes_copy(const GuestTransition *transition)
+{
+    switch (transition->operation) {
+    case GUEST_OP_CLONE: /* the KVM driver warns of all that a clone shares */
+        return transition->spec->kind == GUEST_KIND_CT;
+    case GUEST_OP_RESTORE:
+        return transition->facts != NULL; /* a restore of single disks has none */
+    case GUEST_OP_RESTORE_OVER:
+        return g_strcmp0(transition->spec->uuid, transition->present->uuid) != 0;
+    default:
+        return FALSE;
+    }
+}
+
+static void guard_shared_binds(GuestTransition *transition, GuestPartPolicy policy)
+{
+    GuestSpec *spec = transition->spec;
+    if (!makes_copy(transition))
+        return;
+
+    guest_binds_mark_copy(spec, transition->warnings);
+
+    /* At the node's boot, a clone might start first and keep the original down. */
+    if (transition->operation == GUEST_OP_CLONE && spec->onboot &&
+        guest_binds_hold_data(spec)) {
+        GUEST_SET(spec, onboot, false);
+        wire_array_add(transition->warnings,
+                       "the clone does not start at boot, since it has the original's data");
+    }
+}
+
 /* ---- the network ---- */
 
 static const GuestNicSpec *find_nic_in_current_spec(const GuestTransition *transition,
@@ -402,7 +434,7 @@ static void warn_of_new_tpm(GuestTransition *transition, GuestPartPolicy policy)
 /* clang-format off */
 const GuestPart guest_parts[] = {
     /*                        clone  rollback over     restore migrate replica */
-    {"disks and hardware",   {CARRY, CARRY,   CARRY,   CARRY,  CARRY,  CARRY}},
+    {"disks and hardware",   {CARRY, CARRY,   CARRY,   CARRY,  CARRY,  CARRY}, .apply = guard_shared_binds},
     {"disks not in source",  {DROP,  DROP,    KEEP,    DROP,   CARRY,  DROP},  .apply = keep_or_warn_of_disks_not_backed_up,
                                                                                .over_in_0_2 = DROP},
     {"storage of each disk", {CARRY, KEEP,    SETTING, CARRY,  CARRY,  CARRY}, .apply = choose_restored_disk_storages},

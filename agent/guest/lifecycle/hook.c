@@ -1,6 +1,7 @@
 #include "agent/guest/lifecycle/hook.h"
 
 #include "agent/guest/lifecycle/boot.h"
+#include "agent/guest/rules/shared_data.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/guest/backup/backup.h"
@@ -68,6 +69,8 @@ static gboolean run_hook(const char *what, const GuestSpec *spec, const char *na
         return check_start_allowed(spec, native, error);
     if (g_str_equal(what, "reapply") && driver->reapply_changes)
         return driver->reapply_changes(native, spec, init, error);
+    if (g_str_equal(what, "init") && !guest_shared_data_check_in_hook(spec, native, error))
+        return FALSE;
     if (g_str_equal(what, "init") && driver->supply_init)
         return driver->supply_init(native, spec, init, error);
     if (text_is_any(what, "mount", "unmount"))

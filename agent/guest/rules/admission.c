@@ -9,6 +9,7 @@
 #include "agent/guest/rules/presence.h"
 #include "agent/guest/rules/quota.h"
 #include "agent/guest/rules/restoring.h"
+#include "agent/guest/rules/shared_data.h"
 #include "agent/guest/rules/tenant.h"
 #include "agent/storage/media.h"
 #include "backend/base/each.h"
@@ -604,6 +605,8 @@ static const struct {
     {list_missing_files, ON(PROBE)},
     {check_storages, ON(START) | ON(SNAPSHOT)},
     {check_bind_mounts, ON(ROLLBACK) | ON(START)},
+    {guest_shared_data_check, ON(COPY) | ON(ROLLBACK) | ON(START)},
+    {guest_shared_data_list, ON(MIGRATE)},
     {check_vlans, DEFINING | ON(START) | LISTING},
     {check_ha_lease_allows_start, ON(ROLLBACK) | ON(START)},
     {export_restoring_disks, ON(START)},

@@ -216,7 +216,7 @@ gboolean lxc_clone(const GuestSettings *settings, const char *source, const char
     g_autoptr(GuestSpec) old = lxc_spec_read(spec->definition);
     g_autoptr(GString) config = g_string_new(spec->definition);
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
-        if (!disk->own)
+        if (!disk->own && disk->readonly) /* guest/backup/binds.h warns of the others */
             job_log(job, "%s is the node's directory %s: both containers use it", disk->path,
                     disk->source);
 

@@ -505,7 +505,9 @@ gboolean guest_spec_check(const GuestSpec *spec, const GuestSpec *old, GError **
     /* A guest from an archive brings its image's fields. */
     const GuestSpec blank = {.oci_image = spec->oci_image,
                              .oci_digest = spec->oci_digest,
-                             .oci_config = spec->oci_config};
+                             .oci_config = spec->oci_config,
+                             .copy_of = spec->copy_of,
+                             .given.copy_of = spec->given.copy_of};
     const GuestSpec *before = old ? old : &blank;
 
     if (!check_changed_fields(spec, &guest_spec_part_guest, before, spec, NULL, error))

@@ -17,7 +17,8 @@
 #define GuestDeviceSpec_ROW(type, member) GUEST_FIELD(GuestDeviceSpec, member),
 
 PART(guest, GuestSpec, SPEC_GUEST_FIELDS, "arch", "nvram", "shared_memory", "osinfo",
-     "distribution", "node_nameserver", "oci_image", "oci_digest", "oci_config", "unknown");
+     "distribution", "node_nameserver", "oci_image", "oci_digest", "oci_config", "copy_of",
+     "unknown");
 PART(disk, GuestDiskSpec, SPEC_DISK_FIELDS, "shareable");
 PART(nic, GuestNicSpec, SPEC_NIC_FIELDS, "connection", "network");
 PART(device, GuestDeviceSpec, SPEC_DEVICE_FIELDS, "id", "managed");

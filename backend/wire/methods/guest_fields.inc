@@ -110,6 +110,8 @@
     {"restart", WIRE_TYPE_STRING, false, .choices = "no|on-failure|always", .label = "Restart",
      .when = "type=ct", .since = "0.4.0",
      .help = "when to start the application again after it exits" BY_DEFAULT("no")},
+    {"share_data", WIRE_TYPE_BOOLEAN, false, .label = "Share data", .when = "type=ct",
+     .since = "0.5.0", .help = "a copy may run beside its original on the same bound VOLUME"},
 
     {"user", WIRE_TYPE_STRING, false, 1, 32, .page = "Login", .label = "User",
      .when = "type=vm", .help = "cloud-init: the login user" BY_DEFAULT("the image's own")},

@@ -168,7 +168,8 @@ GuestSpec *random_spec(GuestKind kind, const GuestSpec *old)
     g_autofree char *but = g_strconcat(
         " name uuid boot vcpus machine_type unprivileged start_order start_delay tags notes "
         "description pool is_template protection "
-        "env entrypoint command run_as workdir stop_signal restart ", /* these need an image */
+        /* these need an image */
+        "env entrypoint command run_as workdir stop_signal restart share_data ",
         kind == GUEST_KIND_VM ? "onboot " : "password sshkeys ", NULL);
     fill(spec, &guest_spec_part_guest, spec, but);
     spec->name = "web";

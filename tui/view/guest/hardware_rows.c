@@ -27,8 +27,8 @@ static const struct {
     {"Features", "nesting fuse keyctl", "none"},
     {"DNS", "nameserver searchdomain", "not set"},
     {"Login", "user password sshkeys shell upgrade userdata", "as set inside the guest"},
-    {"Application", "oci_image entrypoint command run_as workdir stop_signal restart", "",
-     true},
+    {"Application",
+     "oci_image entrypoint command run_as workdir stop_signal restart share_data", "", true},
     {"Variables", "env env_file unset_env", "the image's", true},
 };
 

@@ -1,0 +1,197 @@
+#include "backend/guest/backup/binds.h"
+
+#include "backend/guest/lxc/template/volumes.h"
+#include "backend/guest/spec/application.h"
+#include "backend/wire/message.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { ORIGINALS_MAX = 16, FINGERPRINT_LENGTH = 16 };
+
+/* ---- where the data is ---- */
+
+static gboolean is_writable_bind(const GuestDiskSpec *disk)
+{
+    return disk->path && disk->source && !disk->own && !disk->readonly;
+}
+
+/* Disks are mounted in their order, so the last one covers the others. */
+static const GuestDiskSpec *find_mount_of(const GuestSpec *spec, const char *path)
+{
+    const GuestDiskSpec *found = NULL;
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        if (disk->path && lxc_path_is_within(path, disk->path))
+            found = disk;
+    return found;
+}
+
+/* Returns the paths (char *) within a bind that belong to a VOLUME; "" is all of it. */
+static GPtrArray *list_data_paths(const GuestSpec *spec, const GuestDiskSpec *disk)
+{
+    GPtrArray *paths = g_ptr_array_new_with_free_func(g_free);
+    if (!guest_is_application(spec) || !is_writable_bind(disk))
+        return paths;
+
+    g_autoptr(json_t) image = json_loads(spec->oci_config, 0, NULL);
+    JSON_MEMBERS (name, unused, json_object_get(image, "Volumes")) {
+        g_autofree char *volume = g_canonicalize_filename(name, "/");
+        if (lxc_path_is_within(disk->path, volume))
+            g_ptr_array_add(paths, g_strdup(""));
+        else if (find_mount_of(spec, volume) == disk)
+            g_ptr_array_add(paths, g_strdup(volume + strlen(disk->path)));
+    }
+    return paths;
+}
+
+static gboolean holds_data(const GuestSpec *spec, const GuestDiskSpec *disk)
+{
+    g_autoptr(GPtrArray) paths = list_data_paths(spec, disk);
+    return paths->len > 0;
+}
+
+gboolean guest_binds_hold_data(const GuestSpec *spec)
+{
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        if (holds_data(spec, disk))
+            return TRUE;
+    return FALSE;
+}
+
+/* A mapping may have another path on each node. local: a guest of this one. */
+static char *resolve_source(const GuestDiskSpec *disk, const GuestSpec *local)
+{
+    const char *source = disk->source;
+    for (const GuestDiskSpec *same = local->disks; same && disk->mapping; same = same->next)
+        if (same->source && g_strcmp0(same->mapping, disk->mapping) == 0)
+            source = same->source;
+
+    g_autofree char *real = realpath(source, NULL);
+    return g_canonicalize_filename(real ? real : source, "/");
+}
+
+static GPtrArray *list_data_directories(const GuestSpec *spec, const GuestSpec *local)
+{
+    GPtrArray *directories = g_ptr_array_new_with_free_func(g_free);
+
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        g_autoptr(GPtrArray) paths = list_data_paths(spec, disk);
+        PTR_EACH (const char, path, paths) {
+            g_autofree char *source = resolve_source(disk, local);
+            g_ptr_array_add(directories, g_build_filename(source, path, NULL));
+        }
+    }
+    return directories;
+}
+
+GPtrArray *guest_binds_list_common_data(const GuestSpec *one, const GuestSpec *other)
+{
+    GPtrArray *common = g_ptr_array_new_with_free_func(g_free);
+    g_autoptr(GPtrArray) ours = list_data_directories(one, one);
+    g_autoptr(GPtrArray) theirs = list_data_directories(other, one);
+
+    PTR_EACH (const char, our, ours)
+        PTR_EACH (const char, their, theirs)
+            if (lxc_path_is_within(our, their) || lxc_path_is_within(their, our))
+                g_ptr_array_add(common, g_strdup(our));
+    return common;
+}
+
+/* ---- originals and copies ---- */
+
+/* A definition that contains a UUID is taken for that guest's, so a copy keeps only a hash. */
+static char *compute_fingerprint(const char *identifier)
+{
+    g_autofree char *hash = g_compute_checksum_for_string(G_CHECKSUM_SHA256, identifier, -1);
+    return g_strndup(hash, FINGERPRINT_LENGTH);
+}
+
+static gboolean has_original(const GuestSpec *copy, const char *identifier)
+{
+    if (!identifier)
+        return FALSE;
+
+    g_autofree char *fingerprint = compute_fingerprint(identifier);
+    return wire_strings_contain(copy->copy_of, fingerprint);
+}
+
+static gboolean have_common_original(const GuestSpec *one, const GuestSpec *other)
+{
+    STRINGS_EACH (original, one->copy_of)
+        if (wire_strings_contain(other->copy_of, original))
+            return TRUE;
+    return FALSE;
+}
+
+static const GuestSpec *find_copy(const GuestSpec *one, const GuestSpec *other)
+{
+    if (has_original(one, other->uuid))
+        return one;
+    if (has_original(other, one->uuid))
+        return other;
+
+    /* Either of two copies can allow it. */
+    if (have_common_original(one, other))
+        return other->share_data ? other : one;
+
+    if (has_original(one, other->oci_digest))
+        return one;
+    if (has_original(other, one->oci_digest))
+        return other;
+    return NULL;
+}
+
+const GuestSpec *guest_binds_find_unallowed_copy(const GuestSpec *one, const GuestSpec *other)
+{
+    const GuestSpec *copy = find_copy(one, other);
+    return copy && !copy->share_data ? copy : NULL;
+}
+
+/* The first original is never dropped, since it relates all copies to each other. */
+static void add_original(GuestSpec *spec, const char *identifier)
+{
+    if (!identifier || has_original(spec, identifier))
+        return;
+
+    json_t *originals = guest_spec_own_json_ref(spec, json_array());
+    STRINGS_EACH (original, spec->copy_of)
+        if (json_array_size(originals) < ORIGINALS_MAX - 1)
+            wire_array_add(originals, original);
+
+    g_autofree char *fingerprint = compute_fingerprint(identifier);
+    wire_array_add(originals, fingerprint);
+    GUEST_SET(spec, copy_of, wire_strings_from_json(originals));
+}
+
+static void warn_of_bind(json_t *warnings, const char *inside, const char *source,
+                         gboolean is_data)
+{
+    const char *advice =
+        "If both must not write there, remove it with 'gantry guest device-remove'";
+    if (is_data)
+        advice =
+            "The image keeps its data there, so neither starts while the other runs. Give the "
+            "copy a directory of its own, or allow it with 'gantry guest set --share-data'";
+
+    wire_array_add_printf(
+        warnings,
+        "%s is the node's %s, which is not copied: the original may write there too. %s",
+        inside, source, advice);
+}
+
+void guest_binds_mark_copy(GuestSpec *spec, json_t *warnings)
+{
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        if (is_writable_bind(disk))
+            warn_of_bind(warnings, disk->path, disk->source, holds_data(spec, disk));
+
+    for (const GuestDeviceSpec *device = spec->devices; device; device = device->next)
+        if (g_strcmp0(device->kind, "directory") == 0 && device->source && !device->readonly)
+            warn_of_bind(warnings, device->name, device->source, FALSE);
+
+    GUEST_UNSET(spec, share_data);
+    if (!guest_binds_hold_data(spec))
+        return;
+
+    add_original(spec, spec->uuid ? spec->uuid : spec->oci_digest);
+}

@@ -1,0 +1,22 @@
+/* backup/binds - the directories of the node that a copy of a guest shares with its original.
+ *
+ * A clone or restore copies no bound directory. That suits a media library, but two databases
+ * destroy the files that both have open. An image names such data as a VOLUME, so a copy with a
+ * writable bind there remembers its originals in `copy_of`, and does not run beside them or
+ * their other copies without `share_data`. Other guests may share whatever they like. */
+#pragma once
+
+#include "backend/guest/spec/spec.h"
+
+/* Makes spec, which still has its original's UUID, a copy. Appends to the array of warnings.
+ * An original that has lost its UUID is known by its image. Pure. */
+void guest_binds_mark_copy(GuestSpec *spec, json_t *warnings);
+
+/* Whether the guest can write to a directory of the node through a VOLUME. Pure. */
+gboolean guest_binds_hold_data(const GuestSpec *spec);
+
+/* Returns the one of two guests that needs share_data to share the other's, or NULL. Pure. */
+const GuestSpec *guest_binds_find_unallowed_copy(const GuestSpec *one, const GuestSpec *other);
+
+/* Returns the directories (char *) on the node of `one` in which both keep data. Blocks. */
+GPtrArray *guest_binds_list_common_data(const GuestSpec *one, const GuestSpec *other);
