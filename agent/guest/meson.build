@@ -38,6 +38,7 @@ agent_sources += files(
   'timeline/changes.c',
   'timeline/merge.c',
   'timeline/record.c',
+  'timeline/tenancy.c',
   'timeline/undo.c',
 )
 
@@ -54,6 +55,7 @@ agent_sources += files(
   'rules/quota.c',
   'rules/restoring.c',
   'rules/room.c',
+  'rules/shared_data.c',
   'rules/tenant.c',
 )
 

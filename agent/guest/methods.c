@@ -11,6 +11,7 @@
 #include "agent/guest/lifecycle/boot.h"
 #include "agent/guest/recovery/originals.h"
 #include "agent/guest/steps/metadata.h"
+#include "agent/guest/timeline/record.h"
 #include "agent/rpc/handlers.h"
 #include "agent/storage/catalog.h"
 #include "agent/stream/stream.h"
@@ -576,6 +577,15 @@ static gpointer run_read_output(gpointer data, GError **error)
     return query->driver->read_output(&query->settings, query->native, query->params, error);
 }
 
+static void serve_logs(Request *request)
+{
+    const Guest *guest = resolve_guest(request, NULL);
+    if (guest && request->caller->confined)
+        json_object_set_new(request->params, "since",
+                            json_real(timeline_get_tenancy_start(request->agent, guest->id)));
+    serve_guest_details_query(request);
+}
+
 static void open_console_or_exec_stream(Request *request, GuestStreamKind kind)
 {
     GError *error = NULL;
@@ -645,7 +655,7 @@ const HandlerRow handlers_guest[] = {
     {"guest.definition", serve_guest_definition},
     {"guest.set", guest_serve_set_metadata},
     {"guest.console", serve_console},
-    {"guest.logs", serve_guest_details_query, .run = run_read_output},
+    {"guest.logs", serve_logs, .run = run_read_output},
     {"guest.display", serve_guest_stream_open,
      .data = &(const GuestStreamKind){GUEST_STREAM_SCREEN}},
     {"guest.screenshot", serve_guest_stream_open,

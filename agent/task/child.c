@@ -9,6 +9,7 @@
 #include "backend/base/text.h"
 #include "backend/wire/compat.h"
 #include "backend/wire/message.h"
+#include "backend/wire/quote.h"
 #include "backend/wire/remedy.h"
 
 #include <errno.h>
@@ -168,7 +169,8 @@ static json_t *error_json(const GError *error)
         &(TaskFileError){.code = wire_error_name(wire_error_get_reported_code(error)),
                          .message = message,
                          .field = wire_error_get_field_name(error),
-                         .remedy_call = wire_error_get_remedy(error)});
+                         .remedy_call = wire_error_get_remedy(error),
+                         .output = wire_error_get_quote(error)});
 }
 
 static void (*end_task)(void);

@@ -5,6 +5,7 @@
 #include "backend/doctor/doctor.h"
 #include "backend/doctor/problem.h"
 #include "backend/wire/params/results.h"
+#include "backend/wire/quote.h"
 #include "backend/wire/remedy.h"
 
 #include <string.h>
@@ -243,6 +244,7 @@ json_t *doctor_add_alarm_finding(DoctorCheckup *checkup, const json_t *item)
         doctor_add_finding(checkup, severity, subject, "%s", WIRE_OR(alarm, text, key));
     checkup->check = NULL;
     wire_set_string(finding, "object", object);
+    quote_set(finding, quote_get(item));
     add_alarm_causes_and_remedy(checkup, finding, key, subject);
 
     json_t *remedy = remedy_copy_from(item);

@@ -58,7 +58,8 @@ typedef struct {
     GuestState state;
     GuestCause cause;
     char *reason;       /* for people; may be NULL */
-    char *failure;      /* how its application has failed, with the last lines; or NULL */
+    char *failure;      /* how its application has failed, or NULL */
+    json_t *quote;      /* its last lines before that (wire/quote.h), or NULL */
     gint64 started;     /* seconds since 1970; 0: does not run, or not known */
     int pid;            /* PID of QEMU or of the container's init; 0: none or unknown */
     int vcpus;          /* 0: not known */
@@ -291,6 +292,9 @@ typedef struct {
      * *exit_status is the program's, or -1. */
     gboolean (*stream)(const GuestSettings *settings, const char *native,
                        const GuestStreamRequest *request, int *exit_status, GError **error);
+    /* Marks where the output after a change of pool at `since` begins, for read_output() with
+     * that parameter. is_news also empties the console's buffer. Blocks. May be NULL. */
+    gboolean (*cut_output)(const char *native, double since, gboolean is_news, GError **error);
     /* Returns the result of guest.logs for its params. Blocks like describe(). NULL: no output
      * is kept for guests of this kind. */
     json_t *(*read_output)(const GuestSettings *settings, const char *native,

@@ -32,6 +32,7 @@ guest_sources = files(
   'summary.c',
   'vlan.c',
   'backup/backup.c',
+  'backup/binds.c',
   'backup/boot_test.c',
   'backup/guard.c',
   'backup/live.c',

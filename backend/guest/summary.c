@@ -17,6 +17,7 @@ void guest_summary_free(GuestSummary *summary)
     g_free(summary->name);
     g_free(summary->reason);
     g_free(summary->failure);
+    json_decref(summary->quote);
     g_strfreev(summary->addresses);
     g_free(summary);
 }
@@ -28,6 +29,7 @@ GuestSummary *guest_summary_copy(const GuestSummary *summary)
     copy->name = g_strdup(summary->name);
     copy->reason = g_strdup(summary->reason);
     copy->failure = g_strdup(summary->failure);
+    copy->quote = json_deep_copy(summary->quote);
     copy->addresses = g_strdupv(summary->addresses);
     return copy;
 }
@@ -50,5 +52,7 @@ gboolean guest_summary_equal(const GuestSummary *a, const GuestSummary *b)
            a->ungated == b->ungated && a->snapshots == b->snapshots &&
            a->busy_since == b->busy_since && g_strcmp0(a->native, b->native) == 0 &&
            g_strcmp0(a->name, b->name) == 0 && g_strcmp0(a->reason, b->reason) == 0 &&
-           g_strcmp0(a->failure, b->failure) == 0 && strings_equal(a->addresses, b->addresses);
+           g_strcmp0(a->failure, b->failure) == 0 &&
+           (a->quote == b->quote || json_equal(a->quote, b->quote)) &&
+           strings_equal(a->addresses, b->addresses);
 }

@@ -7,6 +7,7 @@
 #include "agent/guest/recovery/originals.h"
 #include "agent/guest/rules/protection.h"
 #include "agent/guest/timeline/record.h"
+#include "agent/guest/timeline/tenancy.h"
 #include "agent/store/guest_record.h"
 #include "backend/base/error.h"
 #include "backend/guest/spec/check.h"
@@ -36,7 +37,9 @@ WIRE_STRUCT(Added, added, ADDED)
 
 static json_t *edit_metadata(const json_t *document, gpointer metadata, GError **error)
 {
-    return json_incref(metadata);
+    json_t *changes = json_copy(metadata);
+    tenancy_stamp_move(document, changes);
+    return changes;
 }
 
 static void on_metadata_saved(const GError *error, gpointer metadata)
@@ -121,7 +124,10 @@ static json_t *build_requested_metadata_changes(const json_t *document, gpointer
     if (!resource_pool_check_guest_move(request, old.pool, params.pool, error))
         return NULL;
 
-    return build_metadata_changes(request->agent, document, params, error);
+    json_t *changes = build_metadata_changes(request->agent, document, params, error);
+    if (changes)
+        tenancy_stamp_move(document, changes);
+    return changes;
 }
 
 static void on_metadata_set(const GError *error, gpointer user)
@@ -369,6 +375,8 @@ void guest_metadata_on_task_ended(Agent *agent, const TaskInfo *info)
         guest->template |= guest_metadata_has_template_flag(info->params);
 
     json_t *changes = json_deep_copy(task.marks);
+    if (!task.before || !*task.before)
+        tenancy_stamp_new_guest(changes);
     guest_metadata_set_startup_scope(agent, info, changes);
     hold_lost_original(agent, info, changes);
     guest_metadata_save(agent, info->object, changes);

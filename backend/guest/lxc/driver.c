@@ -4,6 +4,7 @@
 #include "backend/guest/backup/backup.h"
 #include "backend/guest/disks.h"
 #include "backend/guest/lxc/action.h"
+#include "backend/guest/lxc/application/cut.h"
 #include "backend/guest/lxc/application/log.h"
 #include "backend/guest/lxc/application/supply.h"
 #include "backend/guest/lxc/nics.h"
@@ -57,6 +58,7 @@ const GuestDriver guest_driver_lxc = {
     .definition_from_spec = lxc_definition_from_spec,
     .get_definition = lxc_get_definition,
     .supply_init = lxc_application_supply_init,
+    .cut_output = lxc_cut_output,
     .read_output = lxc_application_read_output,
     .redact_definition = lxc_redact_definition,
     .collect_paths_in_use = lxc_collect_paths_in_use,

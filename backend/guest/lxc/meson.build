@@ -20,6 +20,7 @@ guest_sources += files(
   'rootfs.c',
   'unpack.c',
   'application/config.c',
+  'application/cut.c',
   'application/log.c',
   'application/supply.c',
   'backup/backup.c',

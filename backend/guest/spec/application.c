@@ -12,8 +12,9 @@
 
 enum { SECRET_MIN = 4 /* bytes */ };
 
-static const char *const user_fields[] = {"env",     "entrypoint",  "command", "run_as",
-                                          "workdir", "stop_signal", "restart", NULL};
+static const char *const user_fields[] = {"env",     "entrypoint", "command",
+                                          "run_as",  "workdir",    "stop_signal",
+                                          "restart", "share_data", NULL};
 static const char *const secret_texts[] = {"entrypoint", "command", "oci_config", NULL};
 
 gboolean guest_is_application(const GuestSpec *spec)
@@ -24,7 +25,7 @@ gboolean guest_is_application(const GuestSpec *spec)
 gboolean guest_application_has_field(const char *name)
 {
     return g_strv_contains(user_fields, name) ||
-           text_is_any(name, "oci_image", "oci_digest", "oci_config");
+           text_is_any(name, "oci_image", "oci_digest", "oci_config", "copy_of");
 }
 
 /* ---- merging the image's and the user's values ---- */
@@ -149,7 +150,7 @@ gboolean guest_application_check_applies(const GuestSpec *spec, GError **error)
     for (const char *const *name = user_fields; *name; name++) {
         const WireMember *field = guest_spec_find_field(&guest_spec_part_guest, *name);
         g_autoptr(json_t) value = guest_field_get(field, spec);
-        if (json_is_string(value) || json_array_size(value) > 0)
+        if (json_is_string(value) || json_is_true(value) || json_array_size(value) > 0)
             return wire_fail_field(
                 error, WIRE_ERROR_PARAMS, *name,
                 "%s is for the application of an OCI image, but %s has an init "

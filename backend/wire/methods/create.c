@@ -383,6 +383,8 @@ const WireParameter wire_spec_guest[] = {
      .help = "that image's digest"},
     {"oci_config", WIRE_TYPE_STRING, false, CT, .secret = true, .since = "0.4.0",
      .help = "that image's defaults for the application, as JSON"},
+    {"copy_of", WIRE_TYPE_STRINGS, false, CT, .since = "0.5.0",
+     .help = "fingerprints of the originals whose bound VOLUME it got; see share_data"},
     {"unknown", WIRE_TYPE_STRINGS, false, CT,
      .help = "configuration lines that match no field, as 'key = value'"},
     END_OF_PARAMETERS};

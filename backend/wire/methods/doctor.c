@@ -32,6 +32,7 @@ FIELDS(finding_fields, FIELD("id", TEXT, "its identifier"),
        FIELD("run_on", STRING, "the node on which root runs it; null: anywhere"),
        FIELD("causes", STRINGS, "the findings that would explain this one"),
        FIELD("object", STRING, "what is affected"),
+       FIELD("output", STRING, "the guest's last lines, for those who may read its log"),
        FIELD("advice", BOOLEAN, "it is a risk and no fault, so nobody is notified"),
        FIELD("accepted", JSON, "added by clients: its acceptance, or null"));
 
@@ -50,6 +51,7 @@ FIELDS(problem_fields, FIELD("key", TEXT, "identifies it on its node"),
        FIELD("remedy_call", JSON, "the remedy as method, params and node, or null"),
        FIELD("run_on", STRING, "the node on which root runs the command; null: anywhere"),
        FIELD("causes", STRINGS, "the findings that would explain it"),
+       FIELD("output", STRING, "the guest's last lines, for those who may read its log"),
        FIELD("held", BOOLEAN, "it is not sent: unconfirmed, reported otherwise, or planned"),
        FIELD("guests", STRINGS, "the guests that each have it for a reason of their own"),
        FIELD("shared", STRING, "if other nodes can have it too: a name that they all give it"));

@@ -216,6 +216,12 @@ gboolean lxc_application_supply_init(const char *native, const GuestSpec *spec, 
     return TRUE;
 }
 
+/* share_data takes effect at once. */
+static gboolean is_fixed_at_start(const char *name)
+{
+    return guest_application_has_field(name) && !g_str_equal(name, "share_data");
+}
+
 void lxc_application_read_started(const char *native, GuestSpec *spec)
 {
     if (!guest_is_application(spec))
@@ -226,7 +232,7 @@ void lxc_application_read_started(const char *native, GuestSpec *spec)
         return;
 
     for (const WireMember *field = guest_spec_part_guest.fields; field->name; field++)
-        if (guest_application_has_field(field->name))
+        if (is_fixed_at_start(field->name))
             (void)guest_field_set(spec, field, spec, NULL);
-    guest_fields_deserialize(spec, fields, guest_application_has_field);
+    guest_fields_deserialize(spec, fields, is_fixed_at_start);
 }

@@ -159,6 +159,8 @@ static void inspect_application(LxcInspection *inspection)
         inspection->log_read_at = lxc_process_read_cpu_time(inspection->monitor);
 
     summary->failure = lxc_application_find_failure(summary->native, runs);
+    if (summary->failure)
+        summary->quote = lxc_application_quote_last_lines(summary->native);
     if (summary->failure && !runs) {
         summary->cause = GUEST_CAUSE_INIT_DIED;
         summary->reason = g_strdup("init failed");
