@@ -239,7 +239,8 @@ static gboolean makes_copy(const GuestTransition *transition)
     case GUEST_OP_RESTORE:
         return transition->facts != NULL; /* a restore of single disks has none */
     case GUEST_OP_RESTORE_OVER:
-        return g_strcmp0(transition->spec->uuid, transition->present->uuid) != 0;
+        return transition->present &&
+               g_strcmp0(transition->spec->uuid, transition->present->uuid) != 0;
     default:
         return FALSE;
     }
