@@ -12,6 +12,8 @@ Request *request_new(Agent *agent, const Caller *caller, const WireMethod *metho
     request->params = params;
     request->caller = caller_ref(caller);
     request->user = caller->user;
+    request->notes = json_object();
+    request->warnings = json_array();
     return request;
 }
 
@@ -21,6 +23,8 @@ void request_free(Request *request)
         g_ptr_array_remove(request->client->requests, request);
 
     json_decref(request->params);
+    json_decref(request->notes);
+    json_decref(request->warnings);
     g_free(request->object);
     caller_unref(request->caller);
     g_free(request->peer);
@@ -69,6 +73,25 @@ void request_dispatch_as_caller(Agent *agent, const Caller *caller, const char *
         request_fail(request, error);
 }
 
+void request_warn(const Request *request, const char *format, ...)
+{
+    g_autofree char *warning = TEXT_FROM_ARGUMENTS(format);
+    if (!wire_array_has(request->warnings, warning))
+        wire_array_add(request->warnings, warning);
+}
+
+static void add_notes(const Request *request, json_t *result)
+{
+    (void)json_object_update(result, request->notes);
+    if (json_array_size(request->warnings) == 0)
+        return;
+
+    json_t *warnings = json_array();
+    (void)json_array_extend(warnings, json_object_get(result, "warnings"));
+    (void)json_array_extend(warnings, request->warnings);
+    (void)json_object_set_new(result, "warnings", warnings);
+}
+
 void request_reply_with_result(Request *request, json_t *result)
 {
     if (request->method->audited) {
@@ -76,6 +99,7 @@ void request_reply_with_result(Request *request, json_t *result)
         request->agent->routes->succeeded(request, result);
     }
 
+    add_notes(request, result);
     if (request->done)
         request->done(result, NULL, request->done_user);
     if (request->client)

@@ -45,6 +45,8 @@ struct Request {
     gboolean recorded; /* the cluster audit entry was already committed with the change */
     RequestDone done;  /* the reply callback of request_dispatch_as_agent() */
     gpointer done_user;
+    json_t *notes;    /* members to add to a successful reply */
+    json_t *warnings; /* see request_warn() */
 };
 
 typedef void (*RequestHandler)(Request *request);
@@ -78,6 +80,9 @@ void request_dispatch_as_caller(Agent *agent, const Caller *caller, const char *
                                 json_t *params, RequestDone done, gpointer user);
 /* Frees a request without replying, when its session has ended. */
 void request_free(Request *request);
+
+/* Adds to the "warnings" of a successful reply. Unlike a task's, only the caller sees them. */
+void request_warn(const Request *request, const char *format, ...) G_GNUC_PRINTF(2, 3);
 
 /* Answers and frees the request. result and error are stolen. */
 void request_reply_with_result(Request *request, json_t *result);
