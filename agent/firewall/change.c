@@ -430,6 +430,7 @@ void firewall_serve_change(Request *request)
         return;
     }
 
+    firewall_target_warn_of_namesakes(request, params.target, target);
     request->object = g_strdup(target->scope == FIREWALL_NODE ? target->name : target->id);
     if (kind->switches_on && (!target->node || g_str_equal(target->node, agent->node)))
         firewall_call_helper_async(

@@ -657,6 +657,9 @@ static json_t *trace_requested_packet(Check *check, GError **error)
     if (!resolve_packet_endpoint(agent, "to", params.to, params.dest, &to, error))
         return NULL;
 
+    firewall_target_warn_of_namesakes(check->request, params.from, &from.target);
+    firewall_target_warn_of_namesakes(check->request, params.to, &to.target);
+
     int family = address_family(from.address ? from.address : to.address);
     if (!family || firewall_protocol_is_icmp(trace.packet.protocol))
         family = trace.packet.protocol == IPPROTO_ICMPV6 ? 6 : 4;

@@ -2,11 +2,13 @@
 
 #include "agent/cluster/nodes.h"
 #include "agent/guest/inventory/guests.h"
+#include "agent/guest/inventory/references.h"
 #include "agent/store/document.h"
 #include "agent/store/paths.h"
 #include "backend/base/error.h"
 #include "backend/base/text.h"
 #include "backend/wire/message.h"
+#include "backend/wire/namesakes.h"
 #include "backend/wire/params/results.h"
 
 #include <string.h>
@@ -131,6 +133,28 @@ gboolean firewall_target_find(const Agent *agent, const char *text, FirewallTarg
     *target = (FirewallTarget){FIREWALL_NODE, g_strconcat(NODE_PREFIX, node, NULL),
                                firewall_node_path(node), g_strdup(node), g_strdup(node)};
     return TRUE;
+}
+
+void firewall_target_warn_of_namesakes(const Request *request, const char *text,
+                                       const FirewallTarget *target)
+{
+    if (!text || !target->id || strchr(text, '/'))
+        return;
+
+    /* The ends of firewall.check are NAME:INTERFACE. */
+    g_autofree char *name = g_strndup(text, strcspn(text, ":"));
+    g_autoptr(json_t) found = guest_references_find_namesakes(request, name);
+    g_autoptr(json_t) others = json_array();
+    WIRE_EACH (cluster_guest_item, guest, found)
+        if (!g_str_equal(guest.id, target->id))
+            json_array_append(others, guest.json);
+    if (json_array_size(others) == 0)
+        return;
+
+    g_autofree char *guests = namesakes_describe(others);
+    request_warn(request,
+                 "%s means %s here, but is also the name of %s: for that guest, give its ID",
+                 name, target->id, guests);
 }
 
 /* ---- rule texts ---- */

@@ -13,6 +13,7 @@
 #pragma once
 
 #include "agent/agent.h"
+#include "agent/rpc/request.h"
 #include "backend/firewall/policy.h"
 #include "backend/guest/spec/spec.h"
 #include "backend/store/store.h"
@@ -44,6 +45,9 @@ typedef struct {
 /* Fails with WIRE_ERROR_NOT_FOUND or _AMBIGUOUS. Does not check that a group exists. */
 gboolean firewall_target_find(const Agent *agent, const char *text, FirewallTarget *target,
                               GError **error);
+/* Warns the caller if text (may be NULL), which led to target, is also another guest's name. */
+void firewall_target_warn_of_namesakes(const Request *request, const char *text,
+                                       const FirewallTarget *target);
 void firewall_target_clear(FirewallTarget *target);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(FirewallTarget, firewall_target_clear)
 

@@ -273,6 +273,8 @@ static gboolean resolve_firewall_named_in_request(Request *request, const char *
         return FALSE;
     }
 
+    firewall_target_warn_of_namesakes(request, firewall_list_params(request->params).target,
+                                      &target);
     request->object = g_steal_pointer(&target.id);
     return TRUE;
 }

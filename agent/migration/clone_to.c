@@ -3,6 +3,7 @@
  *
  * Each step is a separate task. A clone that cannot migrate is deleted. If this task is killed,
  * the current step continues, and the recovery runs the remaining ones. */
+#include "agent/guest/inventory/references.h"
 #include "agent/guest/inventory/task_target.h"
 #include "agent/migration/peer.h"
 #include "agent/task/agent_call.h"
@@ -30,6 +31,7 @@ static gboolean check_clone_to_node(TaskStart *start, GError **error)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "target",
                                "specify the node for the clone");
 
+    guest_references_note_namesakes(start->request, NULL, params.name, NULL);
     task_start_set_object(start, "", params.name, "");
     json_object_set_new(start->params, "guest", json_string(source->id));
     return guest_check_action_allowed(source, GUEST_ACTION_CLONE, error);

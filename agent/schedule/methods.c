@@ -1,4 +1,5 @@
 /* schedule.*: methods for scheduled tasks. */
+#include "agent/guest/inventory/references.h"
 #include "agent/rpc/handlers.h"
 #include "agent/schedule/schedules.h"
 #include "agent/store/document.h"
@@ -43,6 +44,19 @@ static json_t *parse_task_params(const char *name, WireStrings words, GError **e
     return g_steal_pointer(&params);
 }
 
+/* The schedule keeps the name as it is typed. Each run checks it again. */
+static gboolean check_guest_names(const Request *request, const char *node, const char *name,
+                                  json_t *params, GError **error)
+{
+    const WireMethod *method = wire_method_find(name);
+    if (!method)
+        return TRUE;
+
+    g_autoptr(json_t) copy = json_copy(params);
+    return guest_references_check_names(request->agent, node, method, copy, request->warnings,
+                                        error);
+}
+
 static StoreTransaction *build_add_schedule_transaction(const Store *store, gpointer user,
                                                         GError **error)
 {
@@ -50,6 +64,8 @@ static StoreTransaction *build_add_schedule_transaction(const Store *store, gpoi
     const ScheduleAddParams add = schedule_add_params(request->params);
     g_autoptr(json_t) params = parse_task_params(add.method, add.with, error);
     if (!params)
+        return NULL;
+    if (!check_guest_names(request, add.node, add.method, params, error))
         return NULL;
 
     /* A schedule that names no node and no guest runs on this node, not on all nodes. */
@@ -74,6 +90,11 @@ static StoreTransaction *build_schedule_set_transaction(const Store *store, gpoi
     else
         params = json_object();
     if (!params)
+        return NULL;
+
+    const ScheduleDocument stored = schedule_document(schedule);
+    if (!check_guest_names(request, WIRE_OR(set, node, stored.node), stored.method, params,
+                           error))
         return NULL;
 
     return schedule_build_update_transaction(request, NULL, params, error);

@@ -4,6 +4,7 @@
 #include "agent/cluster/store/store.h"
 #include "agent/core/alarms.h"
 #include "agent/guest/inventory/guests.h"
+#include "agent/guest/inventory/references.h"
 #include "agent/notify/notifier.h"
 #include "agent/schedule/calendar.h"
 #include "agent/schedule/nodes.h"
@@ -439,25 +440,38 @@ static void on_scheduled_call_reply(const json_t *result, const GError *refusal,
         save_last_run_of_schedule(schedule);
 }
 
+/* Returns the parameters of this run as a new object. */
+static json_t *prepare_params(const Schedule *schedule, GError **error)
+{
+    const ScheduleDocument *document = &schedule->document;
+    const WireMethod *method = wire_method_find(document->method);
+    if (!method)
+        return wire_fail_null(error, WIRE_ERROR_METHOD,
+                              "this version of gantryd has no method %s", document->method);
+
+    g_autoptr(json_t) params = json_deep_copy(document->params);
+    if (!guest_references_check_names(schedule->table->agent, document->node, method, params,
+                                      NULL, error))
+        return NULL;
+    return params ? g_steal_pointer(&params) : json_object();
+}
+
 static void call_scheduled_method(Schedule *schedule)
 {
-    const char *method = schedule->document.method;
-    g_autofree char *who = g_strdup_printf("schedule %s", schedule->name);
     ScheduleCall *call = schedule_callback_data_new(schedule);
     schedule->is_calling = TRUE;
 
-    if (wire_method_find(method)) {
-        g_autoptr(Caller) caller = caller_from_json(schedule->document.caller, who, 0);
-        request_dispatch_as_caller(schedule->table->agent, caller, method,
-                                   json_deep_copy(schedule->document.params),
-                                   on_scheduled_call_reply, call);
+    g_autoptr(GError) error = NULL;
+    json_t *params = prepare_params(schedule, &error);
+    if (!params) {
+        on_scheduled_call_reply(NULL, error, call);
         return;
     }
 
-    g_autoptr(GError) error = NULL;
-    wire_error_set(&error, WIRE_ERROR_METHOD, "this version of gantryd has no method %s",
-                   method);
-    on_scheduled_call_reply(NULL, error, call);
+    g_autofree char *who = g_strdup_printf("schedule %s", schedule->name);
+    g_autoptr(Caller) caller = caller_from_json(schedule->document.caller, who, 0);
+    request_dispatch_as_caller(schedule->table->agent, caller, schedule->document.method,
+                               params, on_scheduled_call_reply, call);
 }
 
 /* ---- timing ---- */

@@ -1,4 +1,5 @@
 /* Authorizes and dispatches the requests of a session after hello. */
+#include "agent/guest/inventory/references.h"
 #include "agent/rpc/roles.h"
 #include "agent/session/pool_roles.h"
 #include "agent/session/privacy.h"
@@ -6,6 +7,7 @@
 #include "agent/session/tokens.h"
 #include "agent/session/users.h"
 #include "backend/base/error.h"
+#include "backend/wire/params/backup.h"
 #include "backend/wire/task_text.h"
 
 char *session_describe_rpc_method(const WireMethod *method)
@@ -123,12 +125,27 @@ WireRole session_role_if_grant_removed(const Session *session, const char *path)
                : WIRE_ROLE_NONE;
 }
 
+/* A request is addressed to this node, and `guest` means one of this node's. But `of` selects
+ * the data of any node's guests. */
+static gboolean check_namesakes(const Request *request, GError **error)
+{
+    if (!request->method->loses || !backup_prune_params(request->params).of)
+        return TRUE;
+    if (request->caller->role != WIRE_ROLE_ADMIN) /* pool_roles.h confines the others */
+        return TRUE;
+
+    return guest_references_check_names(request->agent, request->agent->node, request->method,
+                                        request->params, NULL, error);
+}
+
 static gboolean prepare_dispatch(Request *request, GError **error)
 {
     if (!request_check_store_ready(request->agent, request->method, error))
         return FALSE;
     if (!check_store_change_rate_limit(session_of_requesting_client(request), request->method,
                                        error))
+        return FALSE;
+    if (!check_namesakes(request, error))
         return FALSE;
     return pool_roles_limit_plan(request, error);
 }

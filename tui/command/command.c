@@ -6,6 +6,7 @@
 #include "tui/command/context.h"
 #include "tui/command/extra_parameters.h"
 #include "tui/command/guest/guests.h"
+#include "tui/command/guest/names.h"
 #include "tui/command/help.h"
 #include "tui/command/node/updates.h"
 #include "tui/command/output.h"
@@ -235,6 +236,8 @@ static int run_command(const Command *command, CommandOptions *options, char *co
     if (!client)
         return command_report_error(error);
     if (!choose_node(&cmd, &error))
+        return command_report_error(error);
+    if (!command_check_guest_names(&cmd, &error))
         return command_report_error(error);
 
     output_set_compat_loader(command_load_compat_setting, &cmd);

@@ -40,6 +40,7 @@ command_sources += files(
   'guest/import_plan.c',
   'guest/logs.c',
   'guest/migrate.c',
+  'guest/names.c',
   'guest/take.c',
   'guest/tune.c',
   'guest/picture.c',

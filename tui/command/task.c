@@ -82,7 +82,7 @@ static void print_notices(WireStrings texts, const char *before, const char *aft
         command_print_notice("%s%s%s", before, text, after);
 }
 
-static void print_warnings(const json_t *result)
+void command_print_reply_warnings(const json_t *result)
 {
     STRINGS_EACH (warning, result_notes(result).warnings)
         command_print_warning("%s", warning);
@@ -107,7 +107,7 @@ json_t *command_wait_task(const CommandContext *cmd, Connection *connection, con
 
     if (progress->drawn && !prompts_are_shown_in_tui_dialog())
         fprintf(stderr, "\r\033[K");
-    print_warnings(task_result_of(ended));
+    command_print_reply_warnings(task_result_of(ended));
 
     /* A pending poll still refers to `progress`, so wait for its reply before freeing it. */
     while (progress->polling && connection_get_rpc_client(connection) && ended)
@@ -266,7 +266,7 @@ gboolean command_await_and_print_result(const CommandContext *cmd, Connection *c
     g_autoptr(json_t) ended = NULL;
     gboolean waits = task && !cmd->no_wait;
     gboolean ok = !waits || command_follow_task(cmd, connection, task, &ended, error);
-    print_warnings(answer);
+    command_print_reply_warnings(answer);
 
     gboolean done = ok && (waits || !task);
     /* Print the outcome only on a terminal: scripts use the exit status instead. */

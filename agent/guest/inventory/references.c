@@ -3,6 +3,7 @@
 #include "agent/guest/inventory/documents_private.h"
 #include "agent/guest/inventory/guests.h"
 #include "agent/guest/inventory/pools.h"
+#include "agent/guest/inventory/remote.h"
 #include "agent/rpc/roles.h"
 #include "agent/storage/owner.h"
 #include "agent/store/document.h"
@@ -13,6 +14,7 @@
 #include "backend/base/error.h"
 #include "backend/vnet/config.h"
 #include "backend/wire/message.h"
+#include "backend/wire/namesakes.h"
 #include "backend/wire/params/backup.h"
 #include "backend/wire/params/guest.h"
 #include "backend/wire/params/results.h"
@@ -173,8 +175,8 @@ static gboolean is_replacement(const Request *request, const char *id, const cha
     return has_namesake(guests, id, name, NULL);
 }
 
-void guest_references_note_new(const Request *request, const char *id, const char *name,
-                               json_t *params)
+static void note_schedules(const Request *request, const char *id, const char *name,
+                           json_t *params)
 {
     if (is_tenant(request))
         return;
@@ -186,6 +188,111 @@ void guest_references_note_new(const Request *request, const char *id, const cha
     add_notes(request, references, "which now means this guest. If that is not intended",
               params);
 }
+
+/* ---- guests of one name ---- */
+
+/* Leaves out the records of guests that were undefined on this node. */
+static json_t *list_present_guests(const Agent *agent)
+{
+    g_autoptr(json_t) all = guest_table_list_cluster_guests(agent->guests, NULL);
+    json_t *present = json_array();
+    WIRE_EACH (cluster_guest_item, guest, all)
+        if (!g_str_equal(guest.node, agent->node) || guest_table_find(agent->guests, guest.id))
+            json_array_append(present, guest.json);
+    return present;
+}
+
+json_t *guest_references_find_namesakes(const Request *request, const char *name)
+{
+    g_autoptr(json_t) all = list_present_guests(request->agent);
+    /* The calls of a tenant's task are not confined. */
+    if (!request->caller->confined && !(is_tenant(request) && request->method->task))
+        return namesakes_find(all, name);
+
+    const json_t *scopes = request->caller->pools;
+    g_autoptr(json_t) own = json_array();
+    WIRE_EACH (cluster_guest_item, guest, all)
+        if (json_object_get(scopes, guest.id) ||
+            json_object_get(scopes, WIRE_OR(guest, pool, "")))
+            json_array_append(own, guest.json);
+    return namesakes_find(own, name);
+}
+
+gboolean guest_references_check_names(const Agent *agent, const char *node,
+                                      const WireMethod *method, json_t *params,
+                                      json_t *warnings, GError **error)
+{
+    g_autoptr(json_t) words = namesakes_list_words(method, params);
+    if (json_array_size(words) == 0)
+        return TRUE;
+
+    /* A job's retention is no loss here: it backs up and prunes each guest of a name alike. */
+    g_autoptr(json_t) guests = list_present_guests(agent);
+    g_autoptr(json_t) nodes = json_pack("[s*]", node);
+    const NamesakeCheck check = {.guests = guests,
+                                 .nodes = nodes,
+                                 .loses = !wire_parameter_find(method, "guests") &&
+                                          namesakes_call_loses_data(method, params),
+                                 .previews = backup_prune_params(params).preview,
+                                 .warnings = warnings};
+    return namesakes_check_params(&check, method, params, error);
+}
+
+/* Returns NULL if the caller sees no other guest of that name. */
+static char *format_namesake_warning(const Request *request, const char *id, const char *name)
+{
+    const gboolean replaces = is_replacement(request, id, name);
+    g_autoptr(json_t) found = guest_references_find_namesakes(request, name);
+    g_autoptr(json_t) others = json_array();
+    WIRE_EACH (cluster_guest_item, guest, found) {
+        if (g_strcmp0(guest.id, id) == 0 || !g_str_equal(guest.name, name))
+            continue;
+
+        /* A recovery renames the original next. */
+        if (!replaces || !guest_table_node_is_lost(request->agent->guests, guest.node))
+            json_array_append(others, guest.json);
+    }
+    if (json_array_size(others) == 0)
+        return NULL;
+
+    g_autofree char *guests = namesakes_describe(others);
+    return g_strdup_printf(
+        "%s is also the name of %s: use IDs for these guests, or run 'gantry "
+        "guest rename' on one of them",
+        name, guests);
+}
+
+void guest_references_note_namesakes(const Request *request, const char *id, const char *name,
+                                     json_t *params)
+{
+    g_autofree char *warning = format_namesake_warning(request, id, name);
+    if (!warning)
+        return;
+
+    if (may_tenant_read_notes(request)) {
+        request_warn(request, "%s", warning);
+        return;
+    }
+    if (!params)
+        return;
+
+    g_autoptr(json_t) warnings = json_array();
+    STRINGS_EACH (earlier, task_notes(params).success_warnings)
+        wire_array_add(warnings, earlier);
+    wire_array_add(warnings, warning);
+
+    const TaskNotes notes = {.success_warnings = wire_strings_from_json(warnings)};
+    json_object_update_new(params, task_notes_json(&notes));
+}
+
+void guest_references_note_new(const Request *request, const char *id, const char *name,
+                               json_t *params)
+{
+    note_schedules(request, id, name, params);
+    guest_references_note_namesakes(request, id, name, params);
+}
+
+/* ---- deleting ---- */
 
 /* Returns a new array of the words that will mean no guest once this one is deleted. */
 static json_t *list_own_words(const Agent *agent, const char *id)

@@ -1,4 +1,5 @@
-/* inventory/references - tells who creates, renames or deletes a guest which schedules name it.
+/* inventory/references - tells who creates, renames or deletes a guest which schedules name it,
+ * and which other guests have its name.
  *
  * Only schedules and jobs outlast their guest (store/schedule_guests.h). Its rules, roles,
  * firewall, addresses and port forwards are deleted with it.
@@ -14,6 +15,19 @@
 /* For a guest that gets a name, and an ID unless that is NULL. */
 void guest_references_note_new(const Request *request, const char *id, const char *name,
                                json_t *params);
+
+/* The part of guest_references_note_new() that warns of other guests with the name. In a
+ * cluster with tenants, the warning is in the reply instead. params is NULL if a subtask makes
+ * the guest. */
+void guest_references_note_namesakes(const Request *request, const char *id, const char *name,
+                                     json_t *params);
+/* Like namesakes_find(), among the cluster's guests that the caller may see. */
+json_t *guest_references_find_namesakes(const Request *request, const char *name);
+/* Like namesakes_check_params(), for a caller who sees all guests. node (the chosen one) and
+ * warnings may be NULL. */
+gboolean guest_references_check_names(const Agent *agent, const char *node,
+                                      const WireMethod *method, json_t *params,
+                                      json_t *warnings, GError **error);
 
 /* For guest.delete and guest.removal. Also adds `unschedule_call`, the parameters of
  * guest.unschedule, if the request asks to remove references and there are any. Fails with

@@ -7,6 +7,7 @@
 #include "backend/base/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/method.h"
+#include "backend/wire/namesakes.h"
 #include "backend/wire/params/guest.h"
 #include "tui/app/form/firewall_form.h"
 #include "tui/app/form/mount_form.h"
@@ -182,6 +183,7 @@ static const Action table[] = {
     ROW("storage.add", "add a storage", "A", ON_STORAGE | IN_ANY, FORM, "storage.add",
         "add storage for disks, images and backups", .needs = AT_NODE,
         .rare = "mountpoint options config limit nodes unchecked replace",
+        .shows = console_show_backup_key_dialog,
         .synonyms = "nfs cifs smb iscsi lvm zfs mount share nas pbs proxmox backup server "
                     "directory lvm-thin btrfs rbd cephfs s3 bucket cloud"),
 
@@ -643,14 +645,7 @@ const char *action_data_loss_warning(const Action *action, const json_t *params)
     if (!method || json_is_true(json_object_get(params, "preview")))
         return NULL;
 
-    /* A later row builds on an earlier one, as --replace-disks does on --over. */
-    const char *loss = method->loses;
-    for (const WireParameter *row = method->parameters; row && row->name; row++) {
-        const json_t *value = json_object_get(params, row->name);
-        if (row->loses && value && !json_is_false(value))
-            loss = row->loses;
-    }
-    return loss;
+    return namesakes_find_loss(method, params);
 }
 
 /* Returns whether the user must type a name to confirm. Multi-step commands show a plan and ask

@@ -8,6 +8,7 @@
 
 #include "backend/base/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/namesakes.h"
 #include "backend/wire/remedy.h"
 #include "backend/wire/task.h"
 #include "backend/wire/task_text.h"
@@ -39,7 +40,8 @@ PendingAction *pending_action_new(Console *console, const Action *action, const 
                                .given = json_object(),
                                .preset = json_object(),
                                .offers = json_object(),
-                               .known = json_object()};
+                               .known = json_object(),
+                               .warnings = json_array()};
 
     if (action->command == DO_RUN && action->needs & RUN_ON_NODE)
         wire_set_string(pending->given, "node", node->name);
@@ -51,9 +53,10 @@ PendingAction *pending_action_new(Console *console, const Action *action, const 
 void pending_action_free(gpointer data)
 {
     PendingAction *pending = data;
-    json_t *objects[] = {pending->given,   pending->preset,    pending->facts, pending->now,
-                         pending->running, pending->offers,    pending->known, pending->typed,
-                         pending->params,  pending->snapshots, pending->disks};
+    json_t *objects[] = {pending->given,     pending->preset,  pending->facts,
+                         pending->now,       pending->running, pending->offers,
+                         pending->known,     pending->typed,   pending->params,
+                         pending->snapshots, pending->disks,   pending->warnings};
     char *texts[] = {pending->node,   pending->about,  pending->name,
                      pending->notice, pending->loss,   pending->only,
                      pending->lacks,  pending->placed, pending->task};
@@ -246,6 +249,16 @@ static void on_task_end(const json_t *task, const GError *error, gpointer user)
     }
 }
 
+/* Returns a copy of the answer, which may be NULL, with the console's own warnings. */
+static json_t *add_own_warnings(const PendingAction *pending, const json_t *answer)
+{
+    json_t *copy = json_deep_copy(answer);
+    json_t *warnings = json_copy(pending->warnings);
+    (void)json_array_extend(warnings, json_object_get(answer, "warnings"));
+    (void)json_object_set_new(copy, "warnings", warnings);
+    return copy;
+}
+
 static void on_action_reply(const json_t *answer, const GError *error, gpointer user)
 {
     PendingAction *pending = user;
@@ -270,7 +283,8 @@ static void on_action_reply(const json_t *answer, const GError *error, gpointer 
         Result *result =
             action_result_new(console, action->method, pending->params, 1, pending->name);
         action_result_set_error_hint(result, keeps ? KEPT : NULL);
-        action_result_record_reply(result, choose_node_to_call(pending), pending->name, answer,
+        g_autoptr(json_t) noted = add_own_warnings(pending, answer);
+        action_result_record_reply(result, choose_node_to_call(pending), pending->name, noted,
                                    error);
     }
 
@@ -370,6 +384,44 @@ void pending_action_send(PendingAction *pending)
     }
 }
 
+/* Returns the guests of the action's cluster, in the form that NamesakeCheck takes. */
+static json_t *list_guests(const PendingAction *pending)
+{
+    const ModelNode *own = pending_action_get_node(pending);
+    json_t *guests = json_array();
+    PTR_EACH (const ModelGuest, guest,
+              model_get_objects_of_kind(pending->model, OBJECT_GUEST)) {
+        const ModelNode *node = model_node_at(pending->model, guest->base.node);
+        if (!own || !node || (node != own && (!own->cluster || node->cluster != own->cluster)))
+            continue;
+
+        json_array_append_new(guests, json_pack("{s:s,s:s?,s:s}", "id",
+                                                model_object_get_id(&guest->base), "name",
+                                                guest->name, "node", node->name));
+    }
+    return guests;
+}
+
+/* Only the form of a selected guest has a node that the user has chosen. */
+static gboolean check_guest_names(const PendingAction *pending, GError **error)
+{
+    const char *name = pending->action->method;
+    const WireMethod *method = name ? wire_method_find(name) : NULL;
+    if (!method)
+        return TRUE;
+
+    g_autoptr(json_t) guests = list_guests(pending);
+    g_autoptr(json_t) nodes = *pending->guest.id ? json_pack("[s]", pending->node) : NULL;
+    const NamesakeCheck check = {.guests = guests,
+                                 .nodes = nodes,
+                                 .loses = namesakes_call_loses_data(method, pending->params),
+                                 .previews =
+                                     wire_get_boolean(pending->params, "preview", FALSE),
+                                 .warnings = pending->warnings};
+    json_array_clear(pending->warnings);
+    return namesakes_check_params(&check, method, pending->params, error);
+}
+
 void pending_action_submit(PendingAction *pending, json_t *params)
 {
     wire_json_unref_and_set(&pending->params, params);
@@ -384,7 +436,17 @@ void pending_action_submit(PendingAction *pending, json_t *params)
     form_choices_add_implied_params(pending, params);
     if (pending->action->compose)
         pending->action->compose(params);
-    confirm_and_send_action(pending);
+
+    g_clear_error(&pending->problem);
+    if (check_guest_names(pending, &pending->problem)) {
+        confirm_and_send_action(pending);
+    } else if (pending->typed) {
+        form_show(pending);
+    } else {
+        console_show_refusal(pending->console, pending->action, pending->name,
+                             pending->problem->message);
+        pending_action_free(pending);
+    }
 }
 
 /* ---- starting an action ---- */

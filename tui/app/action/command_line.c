@@ -460,6 +460,27 @@ static bool has_needed_targets(const CommandLine *self)
     return first && where & 1u << first->kind;
 }
 
+/* Checks `count` words from index `at` for a name that several guests have. */
+static bool check_namesakes(CommandLine *self, const Model *model, char **words, guint at,
+                            guint count, CommandMistake *mistake)
+{
+    for (guint i = at; i < at + count; i++) {
+        g_autoptr(GPtrArray) guests = g_ptr_array_new();
+        (void)add_guests_matching_id_or_name(model, words[i], guests);
+        if (guests->len < 2)
+            continue;
+
+        if (action_data_loss_warning(self->action, self->params) ||
+            text_is_any(self->action->method, "guest.stop", "guest.reset")) {
+            *mistake = mistake_at(MISTAKE_SEVERAL, self->action, i);
+            return false;
+        }
+        if (!self->doubt)
+            self->doubt = g_strdup_printf("%u guests are called %s", guests->len, words[i]);
+    }
+    return true;
+}
+
 /* Parses the action's targets and parameters from index `at`, after the verb. On failure,
  * `mistake` is set if a word is to blame. */
 static CommandLine *parse_arguments(const Model *model, const Action *action, char **words,
@@ -488,6 +509,8 @@ static CommandLine *parse_arguments(const Model *model, const Action *action, ch
         return NULL;
     }
     if (!parsed)
+        return NULL;
+    if (action->where & ON_GUEST && !check_namesakes(self, model, words, at, count, mistake))
         return NULL;
 
     if (!names_target && !self->targets->len)

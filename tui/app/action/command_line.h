@@ -20,13 +20,13 @@ typedef struct {
     json_t *params;
     bool bare;    /* the command line has only a verb, without arguments */
     char *unused; /* the words after a listing command, which its view ignores; or NULL */
-    char *doubt;  /* why a typed size is probably not what was meant, or NULL */
+    char *doubt;  /* why a typed size or name is probably not what was meant, or NULL */
 } CommandLine;
 
 typedef enum {
     MISTAKE_VERB,    /* the text begins with no verb */
     MISTAKE_GUEST,   /* the word selects no guest */
-    MISTAKE_SEVERAL, /* it selects several, and the action takes one */
+    MISTAKE_SEVERAL, /* it selects several, and the action takes one or loses data */
     MISTAKE_WORD,    /* the action has no use for it */
     MISTAKE_OPTION,  /* it names a parameter that cannot be typed here, or lacks its value */
     MISTAKE_VALUE,   /* it is no valid value of `row` */

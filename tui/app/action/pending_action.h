@@ -42,6 +42,7 @@ typedef struct PendingAction {
     bool at_once;      /* skip the form if `preset` has all required values */
     json_t *snapshots; /* the target guest's snapshots, for confirming a rollback */
     json_t *disks;     /* the single target guest's disks, if the form needs them; or NULL */
+    json_t *warnings;  /* about the submitted parameters; shown with the result */
     GError *problem;   /* why the form is shown again */
     json_t *params;    /* the last submitted parameters, including the fixed ones */
     char *task;        /* ID of the task that the last submission started, or NULL */

@@ -275,6 +275,11 @@ void action_result_record_reply(Result *result, guint node, const char *name,
                                 const json_t *answer, const GError *error)
 {
     const char *task = wire_get_string(answer, "task", NULL);
+    /* Tasks end in any order, so among several, a warning would go to the wrong object. */
+    if (!task || result->count == 1)
+        JSON_EACH (warning, json_object_get(answer, "warnings"))
+            add_warning(result, json_string_value(warning));
+
     if (task) {
         if (result->names)
             wire_set_string(result->names, task, name);
@@ -292,8 +297,6 @@ void action_result_record_reply(Result *result, guint node, const char *name,
     if (error && !result->failed)
         wire_json_unref_and_set(&result->remedy, json_incref(wire_error_get_remedy(error)));
     add_warning(result, wire_get_string(answer, "warning", NULL));
-    JSON_EACH (warning, json_object_get(answer, "warnings"))
-        add_warning(result, json_string_value(warning));
 
     if (result->count == 1 && !error)
         result->outcome = task_text_format_outcome(

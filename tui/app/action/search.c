@@ -152,10 +152,15 @@ static ModelObject *find_guest_or_node(const Model *model, const char *word)
     if (node)
         return &node->base;
 
-    ARRAY_EACH (const CatalogEntry, entry, catalog_list_guests(model))
-        if (catalog_entry_is_named(entry, word))
-            return entry->guest;
-    return NULL;
+    ModelObject *found = NULL;
+    ARRAY_EACH (const CatalogEntry, entry, catalog_list_guests(model)) {
+        if (!catalog_entry_is_named(entry, word))
+            continue;
+        if (found)
+            return NULL;
+        found = entry->guest;
+    }
+    return found;
 }
 
 ModelObject *search_take_guest_or_node(const Model *model, char **words)

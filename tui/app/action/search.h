@@ -22,5 +22,6 @@ int search_score_view_by_title(const char *title, const char *synonyms, char *co
 int search_score_partial_match(const Action *action, char *const *words);
 /* Returns the words that do not count in that score, space-separated. The caller frees them. */
 char *search_list_unused_words(const Action *action, char *const *words);
-/* Empties the first word that names a guest or a node, and returns that object, or NULL. */
+/* Empties the first word that names just one guest or node, and returns that object, or NULL.
+ */
 ModelObject *search_take_guest_or_node(const Model *model, char **words);

@@ -8,6 +8,7 @@
 #include "tui/command/output.h"
 #include "tui/command/relay.h"
 #include "tui/command/steps.h"
+#include "tui/command/warning.h"
 #include "tui/prompt/ask.h"
 
 #include <stdlib.h>
@@ -253,6 +254,9 @@ static gboolean import_guest(const Import *import, ImportGuestItem plan, GError 
     const TaskReply begun = task_reply(reply);
     if (!begun.given.task)
         return FALSE;
+
+    if (!plan.given.task)
+        command_print_reply_warnings(reply);
 
     gboolean ok;
     if (import->relayed)

@@ -7,6 +7,7 @@
 #include "backend/wire/params/firewall.h"
 #include "tui/command/extra_parameters.h"
 #include "tui/command/steps.h"
+#include "tui/command/warning.h"
 #include "tui/prompt/ask.h"
 #include "tui/screen/edit.h"
 
@@ -415,6 +416,7 @@ gboolean command_firewall_edit(const CommandContext *cmd, GError **error)
     if (!shown)
         return FALSE;
 
+    command_print_reply_warnings(shown);
     const char *before = wire_get_string(shown, "text", "");
     const char *offered = *before ? before : "[RULES]\n\n";
     g_autofree char *text = ask_in_editor(offered, "rules.fw", FILE_MAX, error);

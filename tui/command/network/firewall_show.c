@@ -4,12 +4,14 @@
 
 #include "backend/wire/params/firewall.h"
 #include "tui/command/output.h"
+#include "tui/command/warning.h"
 #include "tui/model/firewall.h"
 
 enum { FOLLOW_EVERY = 1000 /* ms */ };
 
 static void print_firewall_remarks(const json_t *answer)
 {
+    command_print_reply_warnings(answer);
     JSON_EACH (remark, json_object_get(answer, "remarks"))
         command_print_notice("%s", json_string_value(remark));
 }
@@ -116,7 +118,7 @@ gboolean command_firewall_check(const CommandContext *cmd, GError **error)
 
 /* ---- drops ---- */
 
-static json_t *fetch_dropped_packets(const CommandContext *cmd, GError **error)
+static json_t *fetch_dropped_packets(const CommandContext *cmd, gboolean warns, GError **error)
 {
     g_autoptr(json_t) all = json_array();
     for (guint i = 0; i < client_node_count(cmd->client); i++) {
@@ -128,6 +130,8 @@ static json_t *fetch_dropped_packets(const CommandContext *cmd, GError **error)
         if (!answer && !follow_arguments(cmd->params).follow)
             command_print_notice("cannot get a node's log of dropped packets: %s",
                                  failure->message);
+        if (warns && i == 0)
+            command_print_reply_warnings(answer);
         (void)json_array_extend(all, json_object_get(answer, "drops"));
     }
     return g_steal_pointer(&all);
@@ -169,7 +173,7 @@ gboolean command_firewall_drops(const CommandContext *cmd, GError **error)
         return FALSE;
 
     do {
-        g_autoptr(json_t) drops = fetch_dropped_packets(cmd, &failure),
+        g_autoptr(json_t) drops = fetch_dropped_packets(cmd, seen == NULL, &failure),
                           before = g_steal_pointer(&seen);
         if (!drops)
             break;
