@@ -274,8 +274,14 @@ static json_t *build_storage_add_params(const TaskRequest *request, const DiskLa
     return storage_add_params_json(&params);
 }
 
+static void forward_warnings(const Job *job, const json_t *reply)
+{
+    JSON_EACH (warning, json_object_get(reply, "warnings"))
+        job_warn(job, "%s", json_string_value(warning));
+}
+
 static gboolean add_storage(const TaskRequest *request, const DiskLayout *layout,
-                            GError **error)
+                            const Job *job, GError **error)
 {
     /* Lock, so that two nodes adding themselves to the storage do not lose an update. */
     g_autofree char *name = g_strconcat("storage-", layout->name, NULL);
@@ -287,6 +293,7 @@ static gboolean add_storage(const TaskRequest *request, const DiskLayout *layout
     if (!params)
         return FALSE;
     g_autoptr(json_t) added = task_call_agent(request, "storage.add", params, error);
+    forward_warnings(job, added);
     return added != NULL;
 }
 
@@ -356,7 +363,7 @@ static gboolean run_create_storage(const TaskRequest *request, const Job *job, j
         return FALSE;
     if (!job_may_continue(job, error))
         return FALSE;
-    if (planned && !add_storage(request, &layout, error))
+    if (planned && !add_storage(request, &layout, job, error))
         return FALSE;
 
     *result = disk_layout_to_storage_params(&layout);
@@ -644,6 +651,8 @@ static gboolean remove_node_from_storage(const TaskRequest *request, const char 
     else
         done = task_call_agent(request, "storage.remove",
                                json_pack("{s:s,s:s}", "storage", name, "confirm", name), error);
+
+    forward_warnings(job, done);
     return done != NULL;
 }
 

@@ -1,4 +1,6 @@
 /* storage.*: the storages of this node, and the cluster's documents of them. */
+#include "agent/storage/methods.h"
+
 #include "agent/agent.h"
 #include "agent/cluster/cluster.h"
 #include "agent/cluster/nodes.h"
@@ -197,11 +199,22 @@ static json_t *read_current_document(const Request *request)
         json_object_size(stored) ? stored : json_object_get(own, requested_storage(request)));
 }
 
-/* A modified storage keeps its creation time, and thus its rank when a default is chosen. */
-static StoreTransaction *build_storage_add_transaction(const Store *store, gpointer user,
-                                                       GError **error)
+static StoreTransaction *build_change(const StorageChange *change, GError **error)
 {
-    const Request *request = user;
+    const StorageChangeHooks *hooks = change->request->row->data;
+    g_autofree char *path = storage_catalog_path(change->name);
+    g_autoptr(StoreTransaction) transaction =
+        document_replace(change->request->agent->store, path, change->document);
+    if (!hooks->amend(change, transaction, error))
+        return NULL;
+
+    return g_steal_pointer(&transaction);
+}
+
+/* A modified storage keeps its creation time, and thus its rank when a default is chosen. */
+static StoreTransaction *build_addition(Request *request, gboolean is_trial, GError **error)
+{
+    const Store *store = request->agent->store;
     g_autofree char *path = storage_catalog_path(requested_storage(request));
     g_autoptr(json_t) document = storage_config_from_request(request, error);
     g_autoptr(json_t) old = read_current_document(request);
@@ -224,7 +237,14 @@ static StoreTransaction *build_storage_add_transaction(const Store *store, gpoin
      * storage register its new marker. */
     document_preserve_unknown_keys(store, path, document,
                                    "kind parameters content nodes marker");
-    return document_replace(store, path, document);
+    return build_change(
+        &(StorageChange){request, requested_storage(request), document, is_trial}, error);
+}
+
+static StoreTransaction *build_storage_add_transaction(const Store *store, gpointer request,
+                                                       GError **error)
+{
+    return build_addition(request, FALSE, error);
 }
 
 typedef struct {
@@ -235,7 +255,7 @@ typedef struct {
 static StoreTransaction *build_storage_removal_transaction(const Store *store, gpointer user,
                                                            GError **error)
 {
-    const Request *request = ((const Removal *)user)->request;
+    Request *request = ((const Removal *)user)->request;
     const char *name = requested_storage(request);
     g_autofree char *path = storage_catalog_path(name);
     const TaskInfo *task = storage_find_task_using(request->agent, name);
@@ -253,9 +273,10 @@ static StoreTransaction *build_storage_removal_transaction(const Store *store, g
             name);
     if (busy)
         return wire_fail_null(error, WIRE_ERROR_BUSY, "the storage %s", busy);
-    return storage_change_check_removal(store, name, error)
-               ? document_replace(store, path, NULL)
-               : NULL;
+    if (!storage_change_check_removal(store, name, error))
+        return NULL;
+
+    return build_change(&(StorageChange){.request = request, .name = name}, error);
 }
 
 static guint timeout_for_adding_storage(const json_t *document)
@@ -298,12 +319,13 @@ static void commit_storage(Request *request)
 static void on_storage_set_up(gpointer result, const GError *error, gpointer user)
 {
     Request *request = user;
+    const StorageChangeHooks *hooks = request->row->data;
     json_decref(result);
     /* If `compat` selects the old behaviour, add even an offline storage; its state and an
      * alarm show the problem. Not if the parameter `base` is given, which 0.1.0 lacked. */
     if (!error || (compat_emulates_gantry_0_1(COMPAT_OFFLINE_STORAGE) &&
                    !storage_add_params(request->params).base))
-        commit_storage(request);
+        hooks->prepare(request, commit_storage);
     else
         request_refuse(request, wire_error_code(error), NULL,
                        "%s. Nothing was changed; --unchecked skips this check", error->message);
@@ -322,8 +344,7 @@ static void add_storage_with_sealed_secrets(Request *request)
 {
     GError *error = NULL;
     /* Validate first, so that no directory is created for a request that will be refused. */
-    StoreTransaction *trial =
-        build_storage_add_transaction(request->agent->store, request, &error);
+    StoreTransaction *trial = build_addition(request, TRUE, &error);
     if (!trial) {
         request_fail(request, error);
         return;
@@ -350,7 +371,7 @@ static void add_storage_with_sealed_secrets(Request *request)
         on_storage_set_up, request);
 }
 
-static void serve_storage_add(Request *request)
+void storage_serve_add(Request *request)
 {
     request->object = g_strdup(requested_storage(request));
     storage_secrets_seal(request, add_storage_with_sealed_secrets);
@@ -388,7 +409,7 @@ static void on_storage_removed(guint64 revision, const GError *error, gpointer u
                                requested_storage(removal->request), users)));
 }
 
-static void serve_storage_remove(Request *request)
+void storage_serve_remove(Request *request)
 {
     Store *store = request->agent->store;
     const char *name = requested_storage(request);
@@ -409,8 +430,6 @@ const HandlerRow handlers_storage[] = {
     {"storage.list", serve_storage_list},
     {"storage.show", storage_table_reply_with_details},
     {"storage.scan", serve_storage_scan},
-    {"storage.add", serve_storage_add},
-    {"storage.remove", serve_storage_remove},
     {"storage.settings", serve_get_storage_settings},
     {"storage.lock", serve_storage_lock_update, .build = storage_locks_build_lock_transaction},
     {"storage.unlock", serve_storage_lock_update,

@@ -212,7 +212,7 @@ json_t *storage_driver_extract_params(const StorageDriver *driver, const json_t 
              driver->abilities[0].format == STORAGE_QCOW2)) {
             json_object_set(taken, name, value);
         } else if (!text_is_any(name, "storage", "kind", "content", "nodes", "replace",
-                                "unchecked")) {
+                                "unchecked", "keep_jobs", "encrypt")) {
             return wire_fail_field_null(error, WIRE_ERROR_PARAMS, name,
                                         "a storage of the kind %s has no %s option",
                                         driver->kind, name);

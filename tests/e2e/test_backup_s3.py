@@ -203,7 +203,8 @@ def in_console(lab):
             for label, value in (("URL", bucket.url), ("Access key", "testkey"), ("Secret", "testsecret"),
                                  ("Lock for", "1"), ("Fingerprint", Server.fingerprint)):
                 fill(console, label, value)
-            submit(console)
+            submit(console, "Key file")
+            console.escape()
             console.shows("cloud +.*available +s3")
         with proves("a backup's details have its lock"):
             console.go(["b", "Tab"], r"\[Backups\]", "vm/900")

@@ -4,6 +4,7 @@
 
 #include "agent/backup/dump.h"
 #include "agent/backup/hook.h"
+#include "agent/backup/job/destination.h"
 #include "agent/backup/prune.h"
 #include "agent/backup/selection.h"
 #include "agent/backup/storage.h"
@@ -77,8 +78,12 @@ static void serve_backup_job_list(Request *request)
 {
     json_t *uncovered = json_array();
     json_t *jobs = guest_jobs_list(request->agent, METHOD, uncovered);
-    WIRE_EACH (backup_job_item, job, jobs)
-        wire_set_string(job.json, "storage", backup_all_params(job.params).storage);
+    WIRE_EACH (backup_job_item, job, jobs) {
+        const char *storage = backup_all_params(job.params).storage;
+        g_autofree char *usual = backup_destination_describe_default(request->agent, job.node);
+        wire_set_string(job.json, "storage", storage);
+        wire_set_string(job.json, "destination", storage && *storage ? storage : usual);
+    }
 
     schedule_reply_with_next_run_times(
         request, json_pack("{s:o,s:o}", "jobs", jobs, "uncovered", uncovered), jobs);
@@ -337,6 +342,8 @@ static void serve_default_storages_get(Request *request)
 }
 
 const HandlerRow handlers_backup_jobs[] = {
+    {"storage.add", storage_serve_add, .data = &backup_destination_hooks},
+    {"storage.remove", storage_serve_remove, .data = &backup_destination_hooks},
     {"storage.defaults", serve_default_storages_get},
     {"backup.jobs", serve_backup_job_list},
     {"backup.job_add", schedule_serve_change_request, .build = build_backup_job_add_transaction,

@@ -51,6 +51,14 @@ static const char *to_gantry_parameter_name(const json_t *settings,
                : parameter->maps_to;
 }
 
+/* Proxmox's reply has no place for them: they go to the command's standard error, or to the API
+ * server's log. */
+static void print_warnings(const json_t *reply)
+{
+    JSON_EACH (warning, json_object_get(reply, "warnings"))
+        (void)fprintf(stderr, "WARN: %s\n", json_string_value(warning));
+}
+
 /* Applies the call's parameters to settings, which must have a kind, and stores them. */
 static json_t *save_definition(const ProxmoxCall *call, json_t *settings, GError **error)
 {
@@ -95,6 +103,7 @@ static json_t *save_definition(const ProxmoxCall *call, json_t *settings, GError
     if (!done)
         return NULL;
 
+    print_warnings(done);
     const char *type = definition.kind;
     for (size_t i = 0; i < G_N_ELEMENTS(kinds); i++)
         type = g_str_equal(kinds[i][1], type) ? kinds[i][0] : type;
@@ -132,9 +141,11 @@ static json_t *update_storage_definition(const ProxmoxCall *call, GError **error
 static json_t *remove_storage(const ProxmoxCall *call, GError **error)
 {
     const char *name = call->args.storage;
-    return proxmox_rpc_discard_result(call, "storage.remove",
-                                      json_pack("{s:s,s:s}", "storage", name, "confirm", name),
-                                      error);
+    g_autoptr(json_t) done =
+        proxmox_call_gantryd(call, "storage.remove",
+                             json_pack("{s:s,s:s}", "storage", name, "confirm", name), error);
+    print_warnings(done);
+    return NULL;
 }
 
 #define TEXT(theirs, ours) {theirs, PROXMOX_STRING, .min = 1, .maps_to = (ours)},

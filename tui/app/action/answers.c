@@ -18,6 +18,9 @@ void console_show_new_token_dialog(Console *console, const json_t *result)
 
 void console_show_backup_key_dialog(Console *console, const json_t *result)
 {
+    if (!json_object_get(result, "file"))
+        return;
+
     g_autoptr(Page) page = page_new(screen_glyphs(console->screen));
     page_add_line(
         page, ROLE_WARNING,

@@ -8,7 +8,7 @@ struct Console;
 
 /* For token.add: shows the secret, which cannot be shown again. */
 void console_show_new_token_dialog(struct Console *console, const json_t *result);
-/* For backup.key_create and backup.key_export: shows the key file. */
+/* Shows the key file, if the result has one. */
 void console_show_backup_key_dialog(struct Console *console, const json_t *result);
 /* For backup.prune: shows which backups are removed, and why. */
 void console_show_pruned_backups_dialog(struct Console *console, const json_t *result);

@@ -31,7 +31,8 @@ RUN("import", "import guests", NULL, IN_ANY, AT_NODE, "import.guest",
 
 ROW("storage.set", "change a storage", "e", ON_STORAGE, FORM, "storage.add",
     "change its content types, nodes or location",
-    .synonyms = "edit repair content restrict nodes shared", .rare = "limit unchecked replace"),
+    .synonyms = "edit repair content restrict nodes shared", .rare = "limit unchecked replace",
+    .shows = console_show_backup_key_dialog),
 ROW("storage.remove", "remove a storage", NULL, ON_STORAGE, NONE, "storage.remove",
     "stop using the storage; its data is kept", .danger = DANGER_NAME, .synonyms = "delete"),
 

@@ -467,13 +467,49 @@ static void describe_backup_verify(const PendingAction *pending, const json_t *t
 
 /* ---- the cluster ---- */
 
-static void append_storage_edit_hint(const PendingAction *pending, const json_t *texts,
-                                     GString *out)
+/* An older agent refuses the parameters. */
+static bool node_can_keep_jobs(const PendingAction *pending)
+{
+    const ModelNode *node = pending_action_get_node(pending);
+    return node && node->agent && strverscmp(node->agent, "0.5.0") >= 0;
+}
+
+static void suggest_safe_backups(const PendingAction *pending)
+{
+    if (!node_can_keep_jobs(pending))
+        return;
+
+    json_t *safe = json_pack("{s:b}", "keep_jobs", TRUE);
+    if (!json_object_get(pending->given, "storage"))
+        wire_set_boolean(safe, "encrypt", TRUE);
+    (void)json_object_update_missing_new(pending->preset, safe);
+}
+
+static void describe_backups_on_new_storage(const json_t *texts, GString *out)
+{
+    const bool is_remote = text_is_any(field_text_or(texts, "kind", ""), "pbs", "s3");
+    if (!is_remote && !strstr(field_text_or(texts, "content", ""), "backup"))
+        return;
+
+    if (field_text_equals(texts, "keep_jobs", "yes"))
+        g_string_append(out, "Backup jobs stay where they are.");
+    else
+        g_string_append(out, "Jobs that name no storage may move here.");
+
+    if (is_remote && field_text_equals(texts, "encrypt", "yes"))
+        g_string_append(out, " Backups here are encrypted.");
+    else
+        g_string_append(out, " Backups here are unencrypted.");
+}
+
+static void describe_storage(const PendingAction *pending, const json_t *texts, GString *out)
 {
     if (json_object_get(pending->given, "storage"))
         g_string_append(
             out, "To disable it, remove it with -; its data stays. Backup retention is set in "
                  "each job, under b.");
+    else
+        describe_backups_on_new_storage(texts, out);
 }
 
 static void prefill_preferred_node_rule(const PendingAction *pending)
@@ -521,7 +557,7 @@ static const FormLayout form_layouts[] = {
     {"backup.restore", restore_fields, describe_restore, suggest_restore_name},
     {"backup.prune", prune_fields, describe_prune},
     {"backup.verify", NULL, describe_backup_verify},
-    {"storage.add", NULL, append_storage_edit_hint},
+    {"storage.add", NULL, describe_storage, suggest_safe_backups},
     {"rule.add rule.set", NULL, describe_preferred_node_rule, prefill_preferred_node_rule},
     {"notify.add", NULL, describe_mail_delivery},
 };

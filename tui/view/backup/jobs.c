@@ -33,7 +33,8 @@ static void add_backup_job_row_fields(const ListPage *page, json_t *row)
 
 static void fill_backup_job_row(const ListPage *page, json_t *row)
 {
-    const char *usual = wire_get_string(list_page_get_query_reply(page, 1), "backup", NULL);
+    const char *of_node = wire_get_string(list_page_get_query_reply(page, 1), "backup", NULL);
+    const char *usual = wire_get_string(row, "destination", of_node); /* since 0.5.0 */
     add_backup_job_row_fields(page, row);
     if (usual && !wire_get_string(row, "storage", NULL))
         wire_set_string_printf(row, "storage", "(%s)", usual);
