@@ -11,6 +11,7 @@ agent_sources += files(
   'hook.c',
   'job/all.c',
   'job/batch.c',
+  'job/destination.c',
   'job/jobs.c',
   'keys.c',
   'live/begin.c',

@@ -1,6 +1,7 @@
 #include "agent/backup/settings.h"
 
 #include "agent/agent.h"
+#include "agent/backup/job/destination.h"
 #include "agent/rpc/roles.h"
 #include "agent/schedule/schedules.h"
 #include "agent/storage/catalog.h"
@@ -247,6 +248,7 @@ static void on_settings_stored(guint64 revision, const GError *error, gpointer u
     add_paths_to_report(report,
                         preview ? "would copy a node's file to" : "not applied, but copied to",
                         restored.files.items);
+    backup_destination_report_added(adding->request->agent, restored.added, report);
 
     json_object_set_new(answer, "report", report);
     (void)json_object_del(answer, "documents");
