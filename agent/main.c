@@ -12,6 +12,7 @@
 #include "agent/ha/disk_check.h"
 #include "agent/ha/gate.h"
 #include "agent/ha/maintenance.h"
+#include "agent/ha/quorum.h"
 #include "agent/installer/command.h"
 #include "agent/migration/connection.h"
 #include "agent/migration/rsync.h"
@@ -123,6 +124,8 @@ static int run_config_check(void)
 static gboolean prepare_task(const TaskKind *kind, const TaskRequest *request,
                              gboolean recovers, const Job *job, GError **error)
 {
+    if (!recovers && !ha_quorum_admit_change(kind, request, job, error))
+        return FALSE;
     if (!recovers && !guest_restoring_admit_task(kind, request, job, error))
         return FALSE;
 
@@ -134,6 +137,7 @@ static gboolean prepare_task(const TaskKind *kind, const TaskRequest *request,
 static int run_task_subcommand(int argc, char **argv)
 {
     task_child_set_pre_run_hook(prepare_task);
+    task_child_set_commit_hook(ha_quorum_admit_change);
     task_child_set_post_run_hook(filesystem_release_all_mounts);
     return task_child_main(agent_task_hooks.find, argc, argv);
 }

@@ -27,6 +27,7 @@ agent_sources += files(
   'members.c',
   'methods.c',
   'guest_list.c',
+  'quorum.c',
   'supervisor.c',
   'tasks.c',
   'manager/cold_start.c',

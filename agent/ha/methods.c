@@ -6,6 +6,7 @@
 #include "agent/ha/maintenance.h"
 #include "agent/ha/manager/private.h"
 #include "agent/ha/placement/reach.h"
+#include "agent/ha/quorum.h"
 #include "agent/rpc/handlers.h"
 #include "backend/base/error.h"
 #include "backend/wire/params/ha.h"
@@ -364,6 +365,7 @@ const HandlerRow handlers_ha[] = {
     {"ha.set", serve_ha_guest_change, .build = build_ha_settings_transaction},
     {"ha.move", serve_ha_move},
     {"ha.remove", serve_ha_guest_change, .build = build_ha_guest_removal},
+    {"ha.may_change", ha_quorum_serve_check},
     {"ha.maintain", ha_serve_maintenance_request},
     {"ha.leave", ha_serve_node_leave},
     {"ha.freeze", ha_freeze_serve},

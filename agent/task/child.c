@@ -30,6 +30,7 @@ typedef struct {
     json_t *request;
     Caller *caller;
     TaskRequest view;
+    const TaskKind *kind; /* NULL if this version lacks it */
     /* The latest status, and when it was last written. */
     double progress;
     char *doing;
@@ -156,11 +157,27 @@ static void job_keep_remedy(const json_t *remedy, gpointer user)
         child->remedy = json_deep_copy(remedy);
 }
 
+static TaskCommitHook commit_hook;
+
+void task_child_set_commit_hook(TaskCommitHook may_commit)
+{
+    commit_hook = may_commit;
+}
+
+static gboolean job_ask_commit_hook(gpointer user, GError **error)
+{
+    static const JobEvents events = {.log = job_add_log, .cancelled = job_is_cancelled};
+    Child *child = user;
+    return !commit_hook ||
+           commit_hook(child->kind, &child->view, &(Job){&events, child}, error);
+}
+
 static const JobEvents job_events = {.progress = job_set_progress,
                                      .log = job_add_log,
                                      .cancelled = job_is_cancelled,
                                      .save_journal = job_write_journal,
-                                     .remedy = job_keep_remedy};
+                                     .remedy = job_keep_remedy,
+                                     .may_commit = job_ask_commit_hook};
 
 static json_t *error_json(const GError *error)
 {
@@ -235,18 +252,19 @@ void task_child_set_pre_run_hook(TaskBeginHook begin)
     begin_task = begin;
 }
 
-static const TaskKind *find_task_kind_and_run_begin_hook(TaskKindFind find,
-                                                         TaskRequest *request,
-                                                         gboolean recovers, const Job *job,
-                                                         GError **error)
+static const TaskKind *find_task_kind_and_run_begin_hook(TaskKindFind find, Child *child,
+                                                         const Job *job, GError **error)
 {
+    TaskRequest *request = &child->view;
     const TaskKind *kind = find(request->method);
     if (!kind)
         return wire_fail_null(error, WIRE_ERROR_METHOD,
                               "this version of gantryd does not support the task type %s",
                               request->method);
+
+    child->kind = kind;
     request->variant = kind->variant;
-    return !begin_task || begin_task(kind, request, recovers, job, error) ? kind : NULL;
+    return !begin_task || begin_task(kind, request, child->recovers, job, error) ? kind : NULL;
 }
 
 static void report_notes(const TaskRequest *request, const Job *job, json_t *result)
@@ -264,8 +282,7 @@ static int run_task(Child *child, TaskKindFind find)
     g_autoptr(GError) error = NULL;
     g_autoptr(json_t) result = NULL;
 
-    const TaskKind *kind =
-        find_task_kind_and_run_begin_hook(find, &child->view, FALSE, &job, &error);
+    const TaskKind *kind = find_task_kind_and_run_begin_hook(find, child, &job, &error);
     gboolean done = kind && job_may_continue(&job, &error) &&
                     kind->run(&child->view, &job, &result, &error);
     if (!done && !error)
@@ -300,7 +317,7 @@ static int recover_task(Child *child, TaskKindFind find)
         task_files_read(child->directory, "note.json", TASK_FILE_MAX, &error);
     const TaskKind *kind = NULL;
     if (journal)
-        kind = find_task_kind_and_run_begin_hook(find, &child->view, TRUE, &job, &error);
+        kind = find_task_kind_and_run_begin_hook(find, child, &job, &error);
 
     job_log(&job, "cleaning up: finishing or undoing what the task began");
     if (kind && !kind->recover)

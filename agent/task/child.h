@@ -18,6 +18,10 @@
 typedef gboolean (*TaskBeginHook)(const TaskKind *kind, const TaskRequest *request,
                                   gboolean recovers, const Job *job, GError **error);
 void task_child_set_pre_run_hook(TaskBeginHook begin);
+/* Answers job_may_commit(). */
+typedef gboolean (*TaskCommitHook)(const TaskKind *kind, const TaskRequest *request,
+                                   const Job *job, GError **error);
+void task_child_set_commit_hook(TaskCommitHook may_commit);
 /* Called before the result is written, to release what the next task may need. */
 void task_child_set_post_run_hook(void (*end)(void));
 

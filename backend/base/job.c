@@ -54,6 +54,13 @@ gboolean job_may_continue(const Job *job, GError **error)
     return wire_fail(error, WIRE_ERROR_CANCELLED, "cancelled");
 }
 
+gboolean job_may_commit(const Job *job, GError **error)
+{
+    while (job && !job->events->may_commit)
+        job = job->parent;
+    return !job || job->events->may_commit(job->user, error);
+}
+
 Job job_copy_with_rate_limit(const Job *job, guint64 rate, JobLimit *limit)
 {
     *limit = (JobLimit){.rate = rate};

@@ -23,6 +23,8 @@ typedef struct {
     gboolean (*save_journal)(const json_t *journal, gpointer user, GError **error);
     /* A remedy (borrowed) for the last warning. */
     void (*remedy)(const json_t *remedy, gpointer user);
+    /* See job_may_commit(). */
+    gboolean (*may_commit)(gpointer user, GError **error);
 } JobEvents;
 
 typedef struct {
@@ -58,3 +60,7 @@ gboolean job_save_journal(const Job *job, const json_t *journal, GError **error)
 
 /* Returns FALSE with WIRE_ERROR_CANCELLED if cancellation was requested. */
 gboolean job_may_continue(const Job *job, GError **error);
+/* Call between the preparation of a guest's change, such as a copy, and the step that puts it
+ * into effect. Fails if the change is no longer allowed; the caller then undoes its work.
+ * Blocks. */
+gboolean job_may_commit(const Job *job, GError **error);

@@ -236,6 +236,9 @@ static gboolean save_recovery_journal(GuestChange *change, gboolean with_spec, G
 static gboolean write_definition(GuestChange *change, GError **error)
 {
     const GuestCreation *task = &change->task;
+    if (!job_may_commit(task->job, error))
+        return FALSE;
+
     const char *name = change->spec->name;
     change->spec->name = change->old->name;
     gboolean written = task->driver->change(&task->settings, task->request->native, change->old,

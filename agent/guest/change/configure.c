@@ -610,7 +610,8 @@ static gboolean run_tuning(const TaskRequest *request, const Job *job, json_t **
         .variant = &(const GuestChangeVariant){__VA_ARGS__},                                   \
         .list_locks = guest_list_name_and_volumes_to_lock, .run = guest_change_run,            \
         .recover = guest_change_recover, .changed = record_pending_rename,                     \
-        .ended = on_guest_change_task_ended, .history = TASK_HISTORY_CHANGES                   \
+        .ended = on_guest_change_task_ended, .history = TASK_HISTORY_CHANGES,                  \
+        .redefines = TRUE                                                                      \
     }
 const TaskKind guest_change_task_kinds[] = {
     CHANGE("change", PATIENT, check_full_spec, replace_guest_spec_from_params),
@@ -632,8 +633,13 @@ const TaskKind guest_change_task_kinds[] = {
     CHANGE("drive_add", POWER, check_disk_edit, add_cdrom_drive),
     CHANGE("insert", POWER, check_disk_edit, change_medium),
     CHANGE("eject", POWER, check_disk_edit, change_medium),
-    {.method = "guest.tune", .lane = TASK_LANE_POWER, .check = check_tuning, .run = run_tuning},
+    {.method = "guest.tune",
+     .redefines = TRUE,
+     .lane = TASK_LANE_POWER,
+     .check = check_tuning,
+     .run = run_tuning},
     {.method = "guest.rename",
+     .redefines = TRUE,
      .history = TASK_HISTORY_CHANGES,
      .renames = TRUE,
      .lane = TASK_LANE_POWER,

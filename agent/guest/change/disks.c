@@ -421,6 +421,8 @@ static gboolean run_disk_move(GuestCreation *work, json_t **result, GError **err
 
     if (!job_save_journal(work->job, work->volumes.note, error))
         return FALSE;
+    if (!job_may_commit(work->job, error))
+        return FALSE;
 
     /* Snapshots must go while the guest has the old volume. A stopped guest's disk is copied by
      * now; for a running VM, the driver copies and switches in one step. */
@@ -505,7 +507,7 @@ static gboolean recover_disk_task(const TaskRequest *request, const json_t *note
     {                                                                                          \
         .method = (name), .lane = TASK_LANE_##its_lane,                                        \
         .variant = &(const TaskVariant){its_run}, .check = (its_check), .run = run_disk_task,  \
-        .recover = recover_disk_task, .history = TASK_HISTORY_##its_history                    \
+        .recover = recover_disk_task, .history = TASK_HISTORY_##its_history, .redefines = TRUE \
     }
 const TaskKind guest_disk_task_kinds[] = {
     KIND("guest.disk_resize", POWER, check_disk_resize_allowed, run_disk_resize, DISK_GROWTH),

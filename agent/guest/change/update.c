@@ -414,6 +414,8 @@ static gboolean stop_old_application(Update *update, GError **error)
     json_t *note = task->volumes.note;
     if (!job_may_continue(task->job, error))
         return FALSE;
+    if (!job_may_commit(task->job, error))
+        return FALSE;
     if (!probe_running(task, &update->runs, error))
         return FALSE;
 
@@ -462,6 +464,8 @@ static gboolean switch_to_new_root(Update *update, GError **error)
         return FALSE;
 
     if (!stop_old_application(update, error))
+        return FALSE;
+    if (!job_may_commit(task->job, error))
         return FALSE;
     if (!task->driver->roots->replace(task->request->native, update->old->definition,
                                       definition, error))
@@ -583,6 +587,7 @@ static gboolean check_update(TaskStart *start, GError **error)
 
 const TaskKind guest_update_task_kinds[] = {
     {.method = "guest.update",
+     .redefines = TRUE,
      .lane = TASK_LANE_BULK,
      .check = check_update,
      .run = run_update,

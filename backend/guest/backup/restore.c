@@ -691,6 +691,8 @@ gboolean guest_restore(const GuestRestore *restore, GError **error)
         guest_spec_disk(saved, volume->disk->name)->source = "";
     if (restore->complete && !restore->complete(restore, spec, error))
         return FALSE;
+    if (!job_may_commit(restore->job, error))
+        return FALSE;
     if (!drop_snapshots(restore, restorer, present, error))
         return FALSE;
     /* Tells a recovery that the volumes have all their data. */

@@ -351,6 +351,9 @@ static gboolean wait_for_block_copy(const DomainDefinitions *subject, const char
 static gboolean pivot_to_copy(const DomainDefinitions *subject, const char *name,
                               const Job *job, GError **error)
 {
+    if (!job_may_commit(job, error))
+        return FALSE;
+
     Waiter waiter =
         waiter_with_retry_timeout(job, RELEASE_SECONDS, POLL * G_TIME_SPAN_MILLISECOND);
     while (virDomainBlockJobAbort(subject->domain, name, VIR_DOMAIN_BLOCK_JOB_ABORT_PIVOT) !=

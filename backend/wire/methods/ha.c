@@ -272,6 +272,9 @@ const WireMethod wire_methods_ha[] = {
         "ha.leave", ADMIN, leave_parameters,
         "announces a shutdown or reboot of the node, so that it is not treated as a failure",
         "task, if guests are being migrated"),
+    {"ha.may_change", ADMIN, false, false, PARAMETERS(GUEST_NUMBER),
+     "whether a change of a guest would reach a majority of the nodes; called by tasks",
+     "quorate; and managed_on, the node of a guest under high availability", .documents = true},
     TASK_ROW("ha.start", ADMIN, PARAMETERS(GUEST_NUMBER),
              "starts a guest that the cluster assigned to this node; called by the "
              "high-availability manager"),

@@ -456,6 +456,7 @@ static void test_methods_have_commands(void)
         "image.put",                       /* after a file's sum is known */
         "backup.settings",                 /* each backup calls it */
         "snapshot.all", "snapshot.rotate", /* a snapshot job calls them */
+        "ha.may_change",                   /* tasks call it */
         "ha.start",                        /* the manager calls it */
         "guest.place", "guest.place_new",  /* node drain, guest recover and guest create */
         "guest.update_plan",               /* --plan */

@@ -613,6 +613,7 @@ static gboolean roll_back_container_to_snapshot(const SnapshotOp *work,
     journal.named = lxc_identity_has_configured_hostname(rollback.present);
     gboolean ok = write_journal(work, journal, error) &&
                   stage_volume_rollbacks(work, &rollback, staged, error);
+    ok = ok && job_may_commit(work->job, error);
     journal.staged = staged;
     ok = ok && write_journal(work, journal, error);
     return finish_rollback(work, &rollback, journal, ok, error);
