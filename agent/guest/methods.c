@@ -6,6 +6,7 @@
 #include "agent/guest/disks/lookup.h"
 #include "agent/guest/disks/sizes.h"
 #include "agent/guest/inventory/guests.h"
+#include "agent/guest/inventory/identity.h"
 #include "agent/guest/inventory/query.h"
 #include "agent/guest/inventory/task_target.h"
 #include "agent/guest/lifecycle/boot.h"
@@ -654,6 +655,7 @@ const HandlerRow handlers_guest[] = {
     {"guest.snapshots", serve_guest_details_query, .run = run_list_snapshots},
     {"guest.definition", serve_guest_definition},
     {"guest.set", guest_serve_set_metadata},
+    {"guest.identify", guest_identity_serve_decision},
     {"guest.console", serve_console},
     {"guest.logs", serve_logs, .run = run_read_output},
     {"guest.display", serve_guest_stream_open,

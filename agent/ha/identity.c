@@ -6,6 +6,7 @@
  * list of HA guests records the number that each local container had. Any other container at
  * that path only shares the name: it is left alone, and the HA guest is not placed on its
  * node. */
+#include "agent/guest/inventory/identity.h"
 #include "agent/cluster/cluster.h"
 #include "agent/core/alarms.h"
 #include "agent/ha/manager/private.h"
@@ -112,10 +113,16 @@ const HaOwner *ha_entry_find_same_named_guest(const HaEntry *entry, const char *
 gboolean ha_entry_has_local_name_conflict(const HaEntry *entry)
 {
     const Agent *agent = entry->manager->agent;
-    if (entry->copy.is_held || guest_uuid_or_path_is_cluster_unique(entry))
+    if (guest_uuid_or_path_is_cluster_unique(entry))
         return FALSE;
+
     const Guest *guest =
         guest_table_find_by_uuid_or_path(agent->guests, entry->document->native);
+    if (guest && guest_identity_has_replaced(agent->guests, guest, entry->document->number))
+        return TRUE;
+    if (entry->copy.is_held)
+        return FALSE;
+
     return (guest && guest->number != entry->document->number) ||
            ha_entry_find_same_named_guest(entry, agent->node);
 }

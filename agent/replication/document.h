@@ -23,10 +23,9 @@
 #pragma once
 
 #include "agent/agent.h"
+#include "agent/store/paths.h"
 #include "backend/store/store.h"
 #include "backend/wire/struct.h"
-
-#define REPLICA_FOLDER "replica"
 
 #define REPLICA_NEW   "new"
 #define REPLICA_READY "ready"

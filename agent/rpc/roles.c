@@ -1,6 +1,7 @@
 #include "agent/rpc/roles.h"
 
 #include "agent/store/document.h"
+#include "agent/store/guest_record.h"
 #include "agent/store/paths.h"
 #include "backend/base/error.h"
 #include "backend/base/text.h"
@@ -54,6 +55,13 @@ static char *read_role_scope(const Store *store, const StoreDocument *document, 
                : NULL;
 }
 
+/* Whether the scope is a guest that may have been replaced by another. */
+static gboolean is_doubted_guest(const Store *store, const char *scope)
+{
+    g_autoptr(json_t) guest = roles_read_guest_document(store, scope);
+    return guest_sighting(guest_record(guest).sighting).doubted;
+}
+
 json_t *roles_highest_per_scope(const Store *store, const Identity *identity,
                                 const char *without)
 {
@@ -70,7 +78,9 @@ json_t *roles_highest_per_scope(const Store *store, const Identity *identity,
             continue;
 
         g_autofree char *scope = read_role_scope(store, document, words);
-        if (scope && parse_role(document) > wire_get_integer(found, scope, WIRE_ROLE_NONE))
+        if (!scope || is_doubted_guest(store, scope))
+            continue;
+        if (parse_role(document) > wire_get_integer(found, scope, WIRE_ROLE_NONE))
             wire_set_integer(found, scope, parse_role(document));
     }
     return found;

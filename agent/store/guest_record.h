@@ -12,5 +12,14 @@
     X(STRING, native)                                                                          \
     X(STRING, next_native)                                                                     \
     X(TEXT, state)                                                                             \
-    X(TEXT, from)
+    X(TEXT, from)                                                                              \
+    X(JSON, sighting)
 WIRE_STRUCT(GuestRecord, guest_record, GUEST_RECORD)
+
+/* What a node last saw of a container: see agent/guest/inventory/identity.h. traits:
+ * GuestTraits. doubted: what is there now may be another guest. interim_identity: backups that
+ * are made in doubt record it as the guest's identity, so that they never displace the earlier
+ * ones. */
+#define GUEST_SIGHTING(X)                                                                      \
+    X(TEXT, node) X(JSON, traits) X(BOOLEAN, doubted) X(STRING, interim_identity)
+WIRE_STRUCT(GuestSighting, guest_sighting, GUEST_SIGHTING)

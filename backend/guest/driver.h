@@ -74,6 +74,7 @@ typedef struct {
     guint64 definition; /* guest_definition_hash() of the saved definition; 0: none, unknown */
     guint64 snapshots;  /* guest_definition_hash() of GuestReplicator.records(); 0: none */
     GStrv addresses;    /* may be NULL */
+    json_t *traits;     /* GuestTraits (traits.h), immutable; NULL for a VM, or if unknown */
     /* When (seconds since 1970) libvirt or LXC stopped answering for this guest, while still
      * answering for others. The members above are then stale. 0: they are current. */
     gint64 busy_since;
@@ -197,6 +198,9 @@ typedef struct {
                            GError **error);
     /* Parses a definition, which may come from another node or a backup. Does not block. */
     GuestSpec *(*read_spec)(const char *definition, GError **error);
+    /* Returns the GuestTraits in a definition as a new object. Does not block. Unset if
+     * native_is_unique. */
+    json_t *(*parse_traits)(const char *definition);
     /* Returns the definition (g_free) that a new guest with this spec would have on this node.
      * The spec must be complete (spec/check.h) and have its disks' addresses; the disk names
      * are filled in. */

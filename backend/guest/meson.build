@@ -30,6 +30,7 @@ guest_sources = files(
   'event_queue.c',
   'start_order.c',
   'summary.c',
+  'traits.c',
   'vlan.c',
   'backup/backup.c',
   'backup/binds.c',

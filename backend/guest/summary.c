@@ -19,6 +19,7 @@ void guest_summary_free(GuestSummary *summary)
     g_free(summary->failure);
     json_decref(summary->quote);
     g_strfreev(summary->addresses);
+    json_decref(summary->traits);
     g_free(summary);
 }
 
@@ -31,6 +32,7 @@ GuestSummary *guest_summary_copy(const GuestSummary *summary)
     copy->failure = g_strdup(summary->failure);
     copy->quote = json_deep_copy(summary->quote);
     copy->addresses = g_strdupv(summary->addresses);
+    copy->traits = json_incref(summary->traits);
     return copy;
 }
 
@@ -43,6 +45,9 @@ static gboolean strings_equal(GStrv a, GStrv b)
 
 gboolean guest_summary_equal(const GuestSummary *a, const GuestSummary *b)
 {
+    if (a->traits != b->traits && !json_equal(a->traits, b->traits))
+        return FALSE;
+
     return a->kind == b->kind && a->state == b->state && a->cause == b->cause &&
            a->started == b->started && a->pid == b->pid && a->vcpus == b->vcpus &&
            a->memory_max == b->memory_max && a->autostart == b->autostart &&

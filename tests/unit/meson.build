@@ -32,6 +32,7 @@ if build_agent
     ['guest/guests_lost', [agent]],
     ['guest/guest_task', [agent]],
     ['guest/parts', [guest]],
+    ['guest/traits', [guest]],
     ['formats/round_trip', [guest_import, random_spec]],
     ['formats/foreign', [guest_import]],
     ['node/history', [node]],

@@ -135,6 +135,17 @@ static void load_guest_number_assignment(GuestDocuments *documents, int number,
         return;
     }
 
+    /* A late write of the guest that had the path must not give its number to the new one. With
+     * another identity, this node's copy was stale, and the record is the new guest's own. */
+    if (known && known->replaced == number && !guest_vmid_claim_find(documents, number)) {
+        if (!known->replaced_identity ||
+            g_strcmp0(known->replaced_identity, record.identity) == 0) {
+            guest_documents_remove(documents, number);
+            return;
+        }
+        g_hash_table_remove(documents->doomed, GINT_TO_POINTER(number));
+    }
+
     /* The guest was removed while its VMID was being reserved; its document in the cluster
      * store is about to be deleted. */
     if (!known && !guest_vmid_claim_find(documents, number) &&

@@ -27,6 +27,11 @@ typedef struct {
     /* Revision of metadata (firewall rules) stored before the guest number was claimed, or
      * 0. */
     guint64 waiting_revision;
+    json_t *sighting; /* GuestSighting; NULL until the driver has reported traits */
+    /* The number and identity of the guest that had this one's path, or 0 and NULL. The
+     * identity is also NULL if the store did not have it yet. */
+    int replaced;
+    char *replaced_identity;
 } GuestVmidClaim;
 
 struct GuestDocuments {

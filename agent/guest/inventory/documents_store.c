@@ -196,16 +196,36 @@ static void add_document_deletions(const GuestDocuments *documents,
 typedef struct {
     GuestDocuments *documents;
     int number;
+    guint64 revision; /* of the record */
 } PendingDelete;
 
-/* A failed deletion is retried when the store is back. A conflict means that the number already
- * belongs to another guest. */
+/* A failed deletion is retried when the store is back. A conflict over the record means that
+ * the number already belongs to another guest; one over the HA document is retried at once. */
 static void on_guest_document_deleted(guint64 revision, const GError *error, gpointer user)
 {
-    PendingDelete *deleting = user;
-    if (!error || wire_error_code(error) == WIRE_ERROR_CONFLICT)
+    g_autofree PendingDelete *deleting = user;
+    if (error && wire_error_code(error) != WIRE_ERROR_CONFLICT)
+        return;
+
+    const StoreDocument *record =
+        guest_document_find(deleting->documents, deleting->number, "");
+    if (record && record->revision == deleting->revision)
+        guest_documents_schedule_flush(deleting->documents);
+    else
         g_hash_table_remove(deleting->documents->doomed, GINT_TO_POINTER(deleting->number));
-    g_free(deleting);
+}
+
+/* A container that was destroyed outside of Gantry may still be under HA. */
+static void add_ha_deletion(const GuestDocuments *documents, StoreTransaction *transaction,
+                            int number)
+{
+    g_autofree char *path = ha_guest_store_path(number);
+    g_autoptr(json_t) managed = document_read(documents->store, path, NULL);
+    if (!g_str_equal(wire_get_string(managed, "node", ""), documents->node))
+        return;
+
+    document_require_unchanged(documents->store, transaction, path);
+    store_transaction_add_delete(transaction, path);
 }
 
 static void delete_document(GuestDocuments *documents, int number)
@@ -218,10 +238,11 @@ static void delete_document(GuestDocuments *documents, int number)
     }
 
     PendingDelete *deleting = g_new(PendingDelete, 1);
-    *deleting = (PendingDelete){documents, number};
+    *deleting = (PendingDelete){documents, number, claim->revision};
     StoreTransaction *transaction = store_transaction_new();
     store_transaction_require_revision(transaction, claim->path, claim->revision);
     add_document_deletions(documents, transaction, number);
+    add_ha_deletion(documents, transaction, number);
     store_commit(documents->store, transaction, on_guest_document_deleted, deleting);
 }
 

@@ -14,6 +14,7 @@
 #include "agent/cluster/cluster.h"
 #include "agent/core/alarms.h"
 #include "agent/guest/inventory/guests_private.h"
+#include "agent/guest/inventory/identity.h"
 #include "agent/guest/inventory/remote.h"
 #include "agent/guest/recovery/originals.h"
 #include "agent/store/guest_record.h"
@@ -232,6 +233,10 @@ static gboolean on_idle_check_duplicate_guests(gpointer user)
     copies->idle = 0;
 
     HASH_EACH (const char, native, due) {
+        const Guest *guest = guest_table_find_by_uuid_or_path(copies->table, native);
+        if (guest && guest_identity_is_unchecked(copies->table, guest))
+            guest_report_again(copies->table, guest, FALSE);
+
         renumber_if_number_taken(copies->table, native);
         update_duplicate_guest_alarm(copies, native);
     }

@@ -4,7 +4,8 @@
  *
  * When a guest is first seen, it gets the lowest number from 100 that is free in the store. The
  * number is tied to its native identifier, and survives undefining and redefining the guest,
- * and restarts. documents.h describes the store's documents.
+ * and restarts, unless another container has taken the path (identity.h). documents.h describes
+ * the store's documents.
  *
  * When a driver stops responding, its guests keep their last known state, marked with
  * stale_since. The same applies to a single guest that its driver is busy with, but tasks on

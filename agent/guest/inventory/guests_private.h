@@ -79,6 +79,9 @@ gboolean guest_table_check_name_and_number(const GuestTable *table, GuestKind ki
 
 /* reports.c */
 extern const GuestEvents guest_driver_events;
+/* Handles the guest's last report once more, which may free `guest`. is_new: it is known to be
+ * another guest than its records describe. */
+void guest_report_again(GuestTable *table, const Guest *guest, gboolean is_new);
 
 /* publish.c: publishes the guest in the inventory. */
 void guest_publish_to_inventory(GuestTable *table, Guest *guest);

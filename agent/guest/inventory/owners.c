@@ -36,6 +36,8 @@ void guest_vmid_claim_free(gpointer data)
     g_free(owner->name);
     g_free(owner->state);
     g_free(owner->next_native);
+    g_free(owner->replaced_identity);
+    json_decref(owner->sighting);
     g_ptr_array_unref(owner->former_natives);
     g_free(owner);
 }
@@ -155,6 +157,7 @@ typedef struct {
     char *native, *name, *state; /* the values written */
     gboolean with_metadata;      /* includes standalone metadata */
     char *next_native;
+    json_t *sighting;
 } PendingWrite;
 
 static void pending_write_free(PendingWrite *writing)
@@ -163,6 +166,7 @@ static void pending_write_free(PendingWrite *writing)
     g_free(writing->name);
     g_free(writing->state);
     g_free(writing->next_native);
+    json_decref(writing->sighting);
     g_free(writing);
 }
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(PendingWrite, pending_write_free)
@@ -246,6 +250,8 @@ static void on_vmid_claim_written(guint64 revision, const GError *error, gpointe
     gboolean same = !renamed && g_str_equal(owner->name, writing->name) &&
                     g_str_equal(owner->state, writing->state) &&
                     g_strcmp0(owner->next_native, writing->next_native) == 0;
+    if (owner->sighting && !json_equal(owner->sighting, writing->sighting))
+        same = FALSE;
     if (!error && !renamed)
         g_ptr_array_set_size(owner->former_natives, 0);
     if (!error) {
@@ -304,6 +310,8 @@ void guest_vmid_claim_write_document(GuestDocuments *documents, GuestVmidClaim *
         json_object_set_new(content, "created",
                             json_real((double)g_get_real_time() / G_USEC_PER_SEC));
     wire_set_nonempty_string(content, "next_native", owner->next_native);
+    if (owner->sighting)
+        json_object_set(content, "sighting", owner->sighting);
     document_preserve_unknown_keys(documents->store, path, content, "from next_native");
     g_autofree char *text = json_dumps(content, JSON_COMPACT);
 
@@ -326,6 +334,7 @@ void guest_vmid_claim_write_document(GuestDocuments *documents, GuestVmidClaim *
                               g_strdup(owner->name),
                               g_strdup(owner->state),
                               with_metadata,
-                              g_strdup(owner->next_native)};
+                              g_strdup(owner->next_native),
+                              json_incref(json_object_get(content, "sighting"))};
     store_commit(documents->store, transaction, on_vmid_claim_written, writing);
 }

@@ -4,6 +4,7 @@
 #include "agent/core/inventory.h"
 #include "agent/core/metric.h"
 #include "agent/guest/inventory/guests_private.h"
+#include "agent/guest/inventory/identity.h"
 #include "agent/guest/inventory/missing.h"
 #include "agent/guest/inventory/query.h"
 #include "agent/guest/inventory/supervisor.h"
@@ -183,9 +184,53 @@ static void log_guest_appeared(GuestTable *table, const Guest *guest)
                       guest_state_name(guest->summary->state));
 }
 
+static void remove_guest_from_table(GuestTableDriver *driver, const char *native)
+{
+    GuestTable *table = driver->table;
+    Guest *guest = g_hash_table_lookup(table->by_native, native);
+    if (!guest)
+        return;
+
+    event_log_add(table->agent->events, EVENT_INFO, guest->id,
+                  guest_recent_task_owner(table, guest->id), "%s is gone",
+                  guest->summary->name);
+    g_hash_table_add(table->departed, g_strdup(guest->id));
+
+    g_autofree char *alarm = g_strdup_printf("guest/%s/disk", guest->id);
+    alarms_clear_by_key(table->agent->alarms, alarm);
+    guest_clear_crash_alarms(table, guest);
+    guest_identity_clear_alarm(table, guest);
+    g_ptr_array_set_size(driver->measured, 0);
+    g_hash_table_remove(table->definitions, native);
+
+    /* Leave the ID (ct/100) registered if another Guest has it by now: a renamed container may
+     * be reported under its new path before the old path is removed. */
+    if (guest_table_find(table, guest->id) == guest) {
+        inventory_remove_object(table->agent->inventory, OBJECT_GUEST, guest->id);
+        g_hash_table_remove(table->by_id, guest->id);
+        timeline_forget_guest(table->timeline, guest->id);
+    }
+    g_hash_table_remove(table->by_native, native);
+
+    guest_duplicates_queue_check(table->copies, native);
+}
+
+static void replace_guest_in_table(GuestTableDriver *driver, const GuestSummary *summary)
+{
+    remove_guest_from_table(driver, summary->native);
+    guest_identity_replace(driver->table, summary);
+
+    Guest *guest = add_guest_to_table(driver->table, driver->driver, summary);
+    guest->fresh = TRUE;
+    log_guest_appeared(driver->table, guest);
+}
+
 static void update_guest_from_summary(GuestTableDriver *driver, const GuestSummary *summary)
 {
     GuestTable *table = driver->table;
+    if (guest_identity_is_other(table, summary))
+        replace_guest_in_table(driver, summary);
+
     Guest *guest = g_hash_table_lookup(table->by_native, summary->native);
     if (!guest && table->agent->supervisor->takes_leftover(table->agent, summary))
         return;
@@ -193,6 +238,7 @@ static void update_guest_from_summary(GuestTableDriver *driver, const GuestSumma
     gboolean was_active = guest && guest_state_is_active(guest->summary->state);
     if (!guest) {
         guest = add_guest_to_table(table, driver->driver, summary);
+        guest_identity_update(table, guest);
         log_guest_appeared(table, guest);
         guests_missing_remove_guest(table->agent, guest->id);
     } else {
@@ -200,6 +246,7 @@ static void update_guest_from_summary(GuestTableDriver *driver, const GuestSumma
         guest->summary = guest_summary_copy(summary);
         if (before->definition != summary->definition)
             guest->measured = 0; /* it may have another boot disk */
+        guest_identity_update(table, guest);
         log_state_change(table, guest, before);
     }
     guest->unreachable = FALSE;
@@ -217,6 +264,19 @@ static void update_guest_from_summary(GuestTableDriver *driver, const GuestSumma
     if (!guest_state_is_active(summary->state) && guest->figures.native) {
         clear_metrics(guest);
         guest_publish_metrics(table, guest);
+    }
+}
+
+void guest_report_again(GuestTable *table, const Guest *guest, gboolean is_new)
+{
+    g_autoptr(GuestSummary) summary = guest_summary_copy(guest->summary);
+    PTR_EACH (GuestTableDriver, driver, table->drivers) {
+        if (driver->driver->kind != summary->kind)
+            continue;
+
+        if (is_new)
+            replace_guest_in_table(driver, summary);
+        update_guest_from_summary(driver, summary);
     }
 }
 
@@ -256,35 +316,8 @@ static void on_guest_summary_changed(const GuestSummary *summary, gpointer user)
 static void on_guest_gone(const char *native, gpointer user)
 {
     GuestTableDriver *driver = user;
-    GuestTable *table = driver->table;
-    Guest *guest = g_hash_table_lookup(table->by_native, native);
-    if (!guest) {
-        guest_complete_pending_waits(table->waits, native);
-        return;
-    }
-
-    event_log_add(table->agent->events, EVENT_INFO, guest->id,
-                  guest_recent_task_owner(table, guest->id), "%s is gone",
-                  guest->summary->name);
-    g_hash_table_add(table->departed, g_strdup(guest->id));
-
-    g_autofree char *alarm = g_strdup_printf("guest/%s/disk", guest->id);
-    alarms_clear_by_key(table->agent->alarms, alarm);
-    guest_clear_crash_alarms(table, guest);
-    g_ptr_array_set_size(driver->measured, 0);
-    g_hash_table_remove(table->definitions, native);
-
-    /* Leave the ID (ct/100) registered if another Guest has it by now: a renamed container may
-     * be reported under its new path before the old path is removed. */
-    if (guest_table_find(table, guest->id) == guest) {
-        inventory_remove_object(table->agent->inventory, OBJECT_GUEST, guest->id);
-        g_hash_table_remove(table->by_id, guest->id);
-        timeline_forget_guest(table->timeline, guest->id);
-    }
-    g_hash_table_remove(table->by_native, native);
-
-    guest_duplicates_queue_check(table->copies, native);
-    guest_complete_pending_waits(table->waits, native);
+    remove_guest_from_table(driver, native);
+    guest_complete_pending_waits(driver->table->waits, native);
 }
 
 static void on_guest_polled(const char *native, gpointer user)

@@ -10,6 +10,7 @@
 #include "backend/guest/lxc/nics.h"
 #include "backend/guest/lxc/observe/describe.h"
 #include "backend/guest/lxc/observe/observe.h"
+#include "backend/guest/lxc/observe/traits.h"
 #include "backend/guest/lxc/refs.h"
 #include "backend/guest/lxc/root.h"
 #include "backend/guest/lxc/spec/hotplug.h"
@@ -54,6 +55,7 @@ const GuestDriver guest_driver_lxc = {
     .observe_refresh = lxc_request_container_refresh,
     .describe = lxc_describe,
     .get_spec = lxc_get_spec,
+    .parse_traits = lxc_traits_parse,
     .read_spec = read_spec,
     .definition_from_spec = lxc_definition_from_spec,
     .get_definition = lxc_get_definition,

@@ -226,6 +226,17 @@ const WireMethod wire_methods_create[] = {
                  "changes the given settings of a NIC"),
     TASK_COMMAND("guest.nic_remove", ADMIN, PARAMETERS(GUEST, NIC),
                  "removes a NIC; a VM's later NICs are renumbered"),
+    STORED_COMMAND(
+        "guest.identify", ADMIN,
+        PARAMETERS(
+            GUEST,
+            {"as", WIRE_TYPE_STRING, true, .choices = "same|new", .since = "0.5.0",
+             .help =
+                 "same: it keeps its number, roles and backups; new: it gets another number, "
+                 "and the old guest's roles, tags, firewall rules and replicas are removed"}),
+        "decides whether a container that was changed outside of Gantry is still the same "
+        "guest",
+        "guest, its ID from now on"),
     TASK_COMMAND("guest.reconnect", ADMIN, PARAMETERS(GUEST),
                  "attaches a running guest's NICs to their bridges again, with their VLANs and "
                  "firewall rules"),

@@ -6,6 +6,7 @@
 #include "backend/guest/lxc/action.h"
 #include "backend/guest/lxc/application/config.h"
 #include "backend/guest/lxc/application/log.h"
+#include "backend/guest/lxc/observe/traits.h"
 #include "backend/guest/lxc/process.h"
 #include "backend/guest/lxc/spec/config.h"
 #include "backend/guest/spec/spec.h"
@@ -184,6 +185,10 @@ LxcInspection *lxc_inspect(const char *native, GError **error)
         .persistent = TRUE,
         .definition = config ? guest_definition_hash(config, strlen(config)) : 0,
         .snapshots = records ? guest_definition_hash(records, strlen(records)) : 0};
+
+    /* An editor or lxc-create may have just begun to write it. */
+    if (config && *config)
+        summary->traits = lxc_traits_read(native, config);
 
     LxcInspection *inspection = g_new(LxcInspection, 1);
     *inspection = (LxcInspection){.summary = summary, .init_handle = -1, .monitor_stat = -1};

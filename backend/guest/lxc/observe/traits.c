@@ -1,0 +1,114 @@
+#include "backend/guest/lxc/observe/traits.h"
+
+#include "backend/base/mounts.h"
+#include "backend/base/text.h"
+#include "backend/guest/lxc/spec/config.h"
+#include "backend/guest/lxc/spec/mounts.h"
+#include "backend/guest/traits.h"
+#include "backend/storage/filesystem/layer.h"
+#include "backend/wire/message.h"
+
+#include <fcntl.h>
+#include <linux/magic.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/vfs.h>
+
+enum { ZFS_MAGIC = 0x2fc12fc1 };
+
+json_t *lxc_traits_parse(const char *config)
+{
+    g_autofree char *uuid = lxc_config_uuid(config);
+    g_autofree char *root = lxc_mounts_rootfs_path(config);
+    if (!root)
+        root = lxc_config_find(config, "lxc.rootfs.path");
+
+    return guest_traits_json(&(GuestTraits){.uuid = uuid, .root = root ? root : ""});
+}
+
+static gboolean is_within(const char *path, const char *directory)
+{
+    if (!g_str_has_prefix(path, directory))
+        return FALSE;
+
+    const char next = path[strlen(directory)];
+    return !next || next == '/' || g_str_equal(directory, "/");
+}
+
+/* A dead server must not keep a container's state from being read. An ext4 volume is mounted
+ * only at times, and a look at it could make its unmounting fail. */
+static gboolean may_examine_root(const char *path)
+{
+    if (*path != '/' || ext4_layer_is_container_mount(path))
+        return FALSE;
+
+    g_autoptr(GPtrArray) mounts = mounts_read(NULL);
+    const char *type = NULL;
+    gsize longest = 0;
+    PTR_EACH (const Mount, mount, mounts) {
+        if (!is_within(path, mount->path) || strlen(mount->path) < longest)
+            continue;
+
+        type = mount->type;
+        longest = strlen(mount->path);
+    }
+    return text_is_any(type, "ext4", "xfs", "btrfs", "zfs", "f2fs", "tmpfs");
+}
+
+static gint64 to_nanoseconds(struct statx_timestamp time)
+{
+    return (gint64)((guint64)time.tv_sec * 1000000000 + time.tv_nsec);
+}
+
+/* Returns NULL without a time of birth, since inode numbers are reused at once. Device numbers
+ * can change with a reboot, and so are left out. */
+static char *read_stamp(const char *path, struct statx *status)
+{
+    if (statx(AT_FDCWD, path, AT_NO_AUTOMOUNT, STATX_TYPE | STATX_INO | STATX_BTIME, status) <
+        0)
+        return NULL;
+    if (!(status->stx_mask & STATX_BTIME) || !S_ISDIR(status->stx_mode))
+        return NULL;
+
+    struct statfs system;
+    if (statfs(path, &system) < 0)
+        return NULL;
+
+    /* The clones of a subvolume or dataset differ in nothing else. */
+    guint64 volume = 0;
+    if (system.f_type == BTRFS_SUPER_MAGIC || system.f_type == ZFS_MAGIC)
+        memcpy(&volume, &system.f_fsid, sizeof volume);
+
+    return g_strdup_printf("%" G_GUINT64_FORMAT ":%" G_GUINT64_FORMAT ":%" G_GINT64_FORMAT,
+                           volume, (guint64)status->stx_ino, to_nanoseconds(status->stx_btime));
+}
+
+static gboolean is_config_older(const char *native, struct statx_timestamp time)
+{
+    g_autofree char *path = g_build_filename(native, "config", NULL);
+    struct statx status;
+    if (statx(AT_FDCWD, path, 0, STATX_MTIME, &status) < 0)
+        return FALSE;
+
+    return to_nanoseconds(status.stx_mtime) < to_nanoseconds(time);
+}
+
+json_t *lxc_traits_read(const char *native, const char *config)
+{
+    g_autoptr(json_t) parsed = lxc_traits_parse(config);
+    GuestTraits traits = guest_traits(parsed);
+
+    struct statx status;
+    g_autofree char *root_stamp = NULL;
+    if (may_examine_root(traits.root))
+        root_stamp = read_stamp(traits.root, &status);
+    traits.root_stamp = root_stamp;
+
+    g_autofree char *directory_stamp = read_stamp(native, &status);
+    if (directory_stamp) {
+        traits.directory_stamp = directory_stamp;
+        traits.born = status.stx_btime.tv_sec;
+        traits.copied = is_config_older(native, status.stx_btime);
+    }
+    return guest_traits_json(&traits);
+}

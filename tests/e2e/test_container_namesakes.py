@@ -1,0 +1,146 @@
+#!/usr/bin/env python3
+"""test_container_namesakes.py - a guest that takes a destroyed one's name inherits nothing, and one that was only
+edited loses nothing."""
+import access
+import lib
+from lib import becomes, check, done, refused, same
+from making import MIB, media
+
+RECREATE = "lxc-destroy -n $1 && lxc-create -n $1 -t busybox"
+DROP_UUID = "sed -i '/^# gantry uuid/d' /var/lib/lxc/$1/config"
+RENEW_ROOT = r"""root=$(sed -n 's/^lxc.rootfs.path *= *\(dir:\)\?//p' /var/lib/lxc/$1/config)
+    rm -r "$root" && mkdir "$root" """
+
+
+class Guest:
+    """Has a tag, a firewall rule, a backup, and the user viewer as its operator."""
+
+    def __init__(self, lab, name, by_hand=False, **options):
+        self.lab, self.name, self.rpc = lab, name, lab.rpc()
+        if by_hand:
+            lab.run("lxc-create", "-n", name, "-t", "busybox")
+        else:
+            done(f"{name} is created", self.rpc, "guest.create", name=name, bridge="none",
+                 **(options or {"type": "ct", "template": "busybox"}))
+        self.id = lib.until(lambda: self.rpc.guest(name), f"{name} is listed")["id"]
+        self.backup = self.back_up()
+        self.rpc.call("guest.set", guest=name, tags=["old"])
+        self.rpc.call("firewall.add", target=name, rule="IN ACCEPT -p tcp -dport 22")
+        lab.gantry("role", "set", "viewer", "operator", "--guest", name)
+
+    def back_up(self):
+        return done(f"{self.name} is backed up", self.rpc, "backup.run", guest=self.name)["result"]["backup"]
+
+    def change(self, script, unobserved=False):
+        if unobserved:
+            self.lab.fault("stop", "gantryd")
+        try:
+            self.lab.sh(script, self.name)
+        finally:
+            if unobserved:
+                self.rpc = self.lab.agent_restart("kill")
+        lib.until(lambda: self.rpc.guest(self.name), f"{self.name} is listed")
+
+    def row(self):
+        return self.rpc.guest(self.name) or {}
+
+    def has_operator(self):
+        return self.lab.rpc(user="viewer").refusal("guest.set", guest=self.name, notes="mine") is None
+
+    def doubts(self):
+        return [alarm["remedy_call"]["method"] for alarm in self.rpc.call("alarm.list")["alarms"]
+                if alarm["id"].endswith(f"guest/identity//var/lib/lxc/{self.name}")]
+
+    def prune(self):
+        return self.rpc.call("backup.prune", of=self.name, last=1)["only"]
+
+    def is_same(self):
+        self.back_up()  # A task ends only after the agent has looked at its guest.
+        same("it keeps its number, tag and role, without a doubt", (self.id, ["old"], True, []),
+             (self.row()["id"], self.row()["tags"], self.has_operator(), self.doubts()))
+        check("its backups count together", self.backup in self.prune())
+
+    def is_new(self):
+        check("it gets another number", lib.eventually(lambda: self.row().get("id", self.id) != self.id), self.row())
+        self.back_up()
+        same("it has no tag or role, and there is no doubt", ([], False, []),
+             (self.row()["tags"], self.has_operator(), self.doubts()))
+        same("nor a firewall rule", [], self.rpc.call("firewall.list", target=self.name)["rules"])
+        check("nor the old history", self.backup not in str(self.rpc.call("guest.history", guest=self.name)))
+        same("the old backup is not pruned", [], self.prune())
+        check("nor by a prune of all guests", self.backup not in self.rpc.call("backup.prune", last=1)["only"])
+
+
+def recreated(lab):
+    guest = Guest(lab, "web")
+    guest.change(RECREATE)
+    guest.is_new()
+    same("the cluster lists it once", [guest.row()["id"]],
+         [row["id"] for row in guest.rpc.call("cluster.guests")["guests"] if row["name"] == "web"])
+
+
+def recreated_unobserved(lab):
+    """Neither has a UUID, and they have the same configuration."""
+    guest = Guest(lab, "hand", by_hand=True)
+    guest.change(RECREATE, unobserved=True)
+    guest.is_new()
+
+
+def recreated_vm(lab):
+    guest = Guest(lab, "machine", type="vm", disk=4 * MIB)
+    guest.change("virsh dumpxml $1 | sed '/<uuid>/d' >/tmp/$1.xml && virsh undefine $1 && virsh define /tmp/$1.xml")
+    guest.is_new()
+
+
+def lost_uuid(lab):
+    guest = Guest(lab, "edited")
+    guest.change(DROP_UUID)
+    guest.is_same()
+    refused("there is nothing to decide", "state", "", guest.rpc, "guest.identify", guest="edited", **{"as": "new"})
+
+
+def root_replaced_by_gantry(lab):
+    guest = Guest(lab, "moved", by_hand=True)
+    rpc = guest.rpc
+    done("it is restored over", rpc, "backup.restore", backup=guest.backup, over="moved", trust=True)
+    lab.gantry("storage", "add", "second", "dir", "--path", lab.run("mktemp", "-dp", "/srv/local"))
+    done("its root moves", rpc, "guest.disk_move", guest="moved", disk="/", storage="second")
+    done("it gets a snapshot", rpc, "guest.snapshot", guest="moved", name="one")
+    done("it is rolled back", rpc, "guest.rollback", guest="moved", snapshot="one")
+    done("it is renamed", rpc, "guest.rename", guest="moved", name="renamed")
+    guest.name = "renamed"
+    guest.change("true", unobserved=True)
+    guest.is_same()
+
+
+def make_doubted(lab, name):
+    guest = Guest(lab, name)
+    guest.second_backup = guest.back_up()
+    guest.change(f"{RENEW_ROOT} && {DROP_UUID}", unobserved=True)
+    becomes("a problem offers a decision", ["guest.identify"], guest.doubts)
+    guest.back_up()
+    same("the role is suspended", False, guest.has_operator())
+    same("nothing is pruned", [], guest.prune())
+    return guest
+
+
+def doubted_and_kept(lab):
+    guest = make_doubted(lab, "kept")
+    done("it can be changed", guest.rpc, "guest.configure", guest="kept", memory=64 * MIB)
+    guest.change("true", unobserved=True)
+    same("neither that nor a restart ends the doubt", ["guest.identify"], guest.doubts())
+    access.refuse_lesser(lab, "guest.identify", {"guest": "kept", "as": "same"})
+    lab.gantry("guest", "identify", "kept", "same")
+    guest.is_same()
+
+
+def doubted_and_replaced(lab):
+    guest = make_doubted(lab, "other")
+    answer = guest.rpc.call("guest.identify", guest="other", **{"as": "new"})
+    same("the answer is its new ID", guest.row()["id"], answer["guest"])
+    guest.backup = guest.second_backup
+    guest.is_new()
+
+
+lib.run_cases([recreated, recreated_unobserved, recreated_vm, lost_uuid, root_replaced_by_gantry, doubted_and_kept,
+               doubted_and_replaced], prepare=media)
