@@ -883,6 +883,7 @@ static gboolean clean_up_interrupted_restore(const TaskRequest *request, const j
 
 const TaskKind backup_restore_task_kinds[] = {
     {.method = "backup.restore",
+     .redefines = TRUE,
      .lane = TASK_LANE_BULK,
      .check = check_restore_over_guest,
      .list_locks = guest_list_name_and_volumes_to_lock,

@@ -11,6 +11,7 @@
 #include "agent/core/inventory.h"
 #include "agent/guest/disks/lookup.h"
 #include "agent/guest/inventory/facts.h"
+#include "agent/guest/inventory/identity.h"
 #include "agent/guest/inventory/pools.h"
 #include "agent/guest/inventory/settings.h"
 #include "agent/guest/inventory/task_target.h"
@@ -509,7 +510,8 @@ static gboolean add_backup_task_params(TaskStart *start, GError **error)
 {
     if (!guest_check_driver_responds(guest_of_task(start), error))
         return FALSE;
-    g_autoptr(json_t) guest = roles_read_guest_document(start->agent->store, start->object);
+    g_autofree char *identity =
+        guest_identity_dup_for_backup(start->agent->guests, guest_of_task(start)->number);
     g_autoptr(json_t) document = guest_gather_facts(start->agent, guest_of_task(start));
     const char *pool = wire_get_string(document, "pool", "");
     g_autofree char *pool_identity = resource_pool_read_uuid(start->agent->store, pool);
@@ -520,7 +522,7 @@ static gboolean add_backup_task_params(TaskStart *start, GError **error)
     g_autofree char *job_storage = find_storage_of_job(start);
 
     const RunExtras extras = {.document = document,
-                              .identity = guest_record(guest).identity,
+                              .identity = identity,
                               .pool_identity = pool_identity,
                               .quota = quota,
                               .cluster = cluster,

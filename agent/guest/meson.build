@@ -11,6 +11,7 @@ agent_sources += files(
   'inventory/facts.c',
   'inventory/guests.c',
   'inventory/guests_store.c',
+  'inventory/identity.c',
   'inventory/lost.c',
   'inventory/mappings.c',
   'inventory/missing.c',

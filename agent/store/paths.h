@@ -37,6 +37,7 @@
 #define GUEST_DOCUMENTS_FOLDER "guest"
 #define HA_GUEST_FOLDER        "ha/guest"
 #define POOL_FOLDER            "pool"
+#define REPLICA_FOLDER         "replica"
 #define SCHEDULE_FOLDER        "schedule"
 
 /* Parses guest/101/gantry into 101, with "/gantry" in *rest. Returns 0 for a non-guest path. */

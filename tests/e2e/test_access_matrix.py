@@ -31,6 +31,7 @@ NOT_FOR_ROOT = {
     "test_ceph.py": "ceph.init ceph.add ceph.replace ceph.remove ceph.remove_node",
     "test_cluster_outlive.py": "cluster.resync cluster.recover",
     "test_container_application.py": "guest.logs",
+    "test_container_namesakes.py": "guest.identify",
     "test_container_update.py": "guest.update guest.update_plan guest.image_volumes",
     "test_new_node.py": "node.keyboard",
     "test_replica_disk_loss.py": "replica.drop",
@@ -133,6 +134,7 @@ def settings(call):
     call("cluster.settings_set", description="x")
     call("cluster.console_set", text="skin: dusk\n")
     call("cluster.key_accept", key=base64.b64encode(os.urandom(256)).decode())
+    call("ha.may_change", number=100)
     call("cluster.needs", paths=["/srv/shared"])
     call("task.cancel", task=call("cluster.invite", waits=False)["task"], idle=False)
     call("notify.add", name="hook", to=f"{URL}/hook")

@@ -90,6 +90,7 @@ static const char *const examples[] = {
     "guest nic-add web --bridge vmbr1 --vlan 20",
     "guest nic-set web net1 --address 192.0.2.5/24",
     "guest nic-remove web net1",
+    "guest identify web same",
     "guest reconnect web",
     "guest tune web --plan",
     "guest migrate web db node2 --with-disks",

@@ -294,6 +294,8 @@ static const Action table[] = {
         "a template can be cloned, but not started", .synonyms = "convert to"),
     ACT("guest.template.off", "make it a guest again", NULL, TEMPLATE, ASK, "guest.template",
         "the template must have no linked clones", .params = "{\"off\":true}"),
+    OF_GUEST("guest.identify", "settle its identity", NULL, "guest.identify",
+             "say whether it is still the same container", RUN_ON_ONE, .button = "Decide"),
     DISK("guest.disk_add", "add a disk", "A", "add a new disk, even while the guest runs", 0,
          .synonyms = "mount point second volume hard drive"),
     DISK("guest.disk_attach", "attach a disk", NULL, "attach an unused volume", RUN_ON_ONE,
