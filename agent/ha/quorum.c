@@ -20,6 +20,9 @@ enum { REJOIN_SECONDS = 60, AGAIN_US = 500000 };
 #define STANDING(X) X(BOOLEAN, quorate) X(STRING, managed_on)
 WIRE_STRUCT(Standing, standing_of, STANDING)
 
+#define DRY_RUN(X) X(BOOLEAN, plan)
+WIRE_STRUCT(DryRun, dry_run_of, DRY_RUN)
+
 /* ---- in the agent ---- */
 
 static json_t *read_ha_document(const Request *request)
@@ -116,7 +119,7 @@ static gboolean check_standing(const TaskRequest *request, Standing standing, co
 gboolean ha_quorum_admit_change(const TaskKind *kind, const TaskRequest *request,
                                 const Job *job, GError **error)
 {
-    if (!kind->redefines || wire_get_boolean(request->params, "plan", FALSE))
+    if (!kind->redefines || dry_run_of(request->params).plan)
         return TRUE;
 
     g_autoptr(PeerDirectory) cluster = peer_directory_from_corosync(NULL);

@@ -8,6 +8,7 @@ spec_lib = static_library('spec',
   'spec/pending.c',
   'spec/remembered.c',
   'spec/spec.c',
+  'spec/traits.c',
   'spec/list_syntax.c',
   include_directories: root_inc, dependencies: wire)
 spec = declare_dependency(link_with: spec_lib, dependencies: wire)
@@ -30,7 +31,6 @@ guest_sources = files(
   'event_queue.c',
   'start_order.c',
   'summary.c',
-  'traits.c',
   'vlan.c',
   'backup/backup.c',
   'backup/binds.c',

@@ -135,7 +135,7 @@ def namesake(lab):
     lib.until(lambda: not other.guest("doomed"), "that is destroyed")
     done("it migrates there", rpc, "guest.migrate", guest=new, node="node2")
     same("and stays the same guest, though it has no UUID", (new, []),
-         (other.guest("doomed")["id"], [alarm for alarm in other.call("alarm.list")["alarms"] if alarm["object"] == new]))
+         (other.guest("doomed")["id"], [row for row in other.call("alarm.list")["alarms"] if row["object"] == new]))
 
 
 lib.run_cases([lost_while_copying, changes, namesake], nodes=3, cluster=True, prepare=prepare)

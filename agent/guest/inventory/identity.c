@@ -7,7 +7,7 @@
 #include "agent/store/guest_record.h"
 #include "agent/task/manager.h"
 #include "backend/base/error.h"
-#include "backend/guest/traits.h"
+#include "backend/guest/spec/traits.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
 #include "backend/wire/remedy.h"

@@ -1,10 +1,10 @@
 /* inventory/identity - keeps a new container from inheriting the records of a destroyed one.
  *
- * A container's record has its traits (backend/guest/traits.h), and each report of the driver
- * is compared with them. Another guest gets a new number, and the old records go as after
- * guest.delete. In doubt the guest keeps its records, but the roles on it do not apply, its
- * backups are not pruned, and there is an alarm, until the old guest is back or guest.identify
- * decides. What a task of Gantry does to a guest raises no doubt. */
+ * A container's record has its traits (backend/guest/spec/traits.h), and each report of the
+ * driver is compared with them. Another guest gets a new number, and the old records go as
+ * after guest.delete. In doubt the guest keeps its records, but the roles on it do not apply,
+ * its backups are not pruned, and there is an alarm, until the old guest is back or
+ * guest.identify decides. What a task of Gantry does to a guest raises no doubt. */
 #pragma once
 
 #include "agent/guest/inventory/guests.h"

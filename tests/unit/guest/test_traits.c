@@ -1,5 +1,5 @@
 /* Whether the container at a path is the one that was there before. */
-#include "backend/guest/traits.h"
+#include "backend/guest/spec/traits.h"
 
 #define SAME   GUEST_MATCH_SAME
 #define OTHER  GUEST_MATCH_OTHER

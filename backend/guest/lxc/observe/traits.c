@@ -4,7 +4,7 @@
 #include "backend/base/text.h"
 #include "backend/guest/lxc/spec/config.h"
 #include "backend/guest/lxc/spec/mounts.h"
-#include "backend/guest/traits.h"
+#include "backend/guest/spec/traits.h"
 #include "backend/storage/filesystem/layer.h"
 #include "backend/wire/message.h"
 
@@ -52,7 +52,11 @@ static gboolean may_examine_root(const char *path)
         type = mount->type;
         longest = strlen(mount->path);
     }
-    return text_is_any(type, "ext4", "xfs", "btrfs", "zfs", "f2fs", "tmpfs");
+
+    if (!type || g_str_has_prefix(type, "fuse"))
+        return FALSE;
+    return !text_is_any(type, "nfs", "nfs4", "cifs", "smb3", "ceph", "gfs2", "ocfs2", "lustre",
+                        "9p", "virtiofs", "autofs");
 }
 
 static gint64 to_nanoseconds(struct statx_timestamp time)

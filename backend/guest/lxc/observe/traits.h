@@ -1,4 +1,4 @@
-/* observe/traits - reads a container's GuestTraits (backend/guest/traits.h). */
+/* observe/traits - reads a container's GuestTraits (backend/guest/spec/traits.h). */
 #pragma once
 
 #include <jansson.h>

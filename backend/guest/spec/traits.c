@@ -1,4 +1,4 @@
-#include "backend/guest/traits.h"
+#include "backend/guest/spec/traits.h"
 
 static gboolean agree(const char *one, const char *other)
 {

@@ -1,4 +1,4 @@
-/* guest/traits - tells whether the guest at a path is still the one that was there before.
+/* spec/traits - tells whether the guest at a path is still the one that was there before.
  *
  * libvirt knows a VM by its UUID, so a VM needs none of this. LXC knows a container only by its
  * directory, which the next one of that name gets too. Pure. */
