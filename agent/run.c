@@ -4,7 +4,7 @@
 #include "agent/tables.h"
 
 #include "agent/agent.h"
-#include "agent/backup/monitor.h"
+#include "agent/backup/health/monitor.h"
 #include "agent/ceph/watcher.h"
 #include "agent/cluster/cluster.h"
 #include "agent/cluster/settings/console_settings.h"

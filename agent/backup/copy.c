@@ -3,7 +3,7 @@
  * only to be deleted. A guest's old copies are pruned only after all its new ones have arrived.
  * One failed backup does not stop the others. */
 #include "backend/backup/copy.h"
-#include "agent/backup/owner.h"
+#include "agent/backup/foreign.h"
 #include "agent/backup/prune.h"
 #include "agent/backup/storage.h"
 #include "agent/backup/tasks.h"
@@ -19,6 +19,7 @@ enum { NAMED_MAX = 5 };
 typedef struct {
     BackupCopyParams params;
     PruneKeep keep;
+    const json_t *claims;
     BackupCopy copy;   /* source and target backup stores, and the job */
     json_t *spared;    /* jobs that back up directly to the target */
     json_t *cluster;   /* the reply to cluster.guests, if the task names guests */
@@ -61,6 +62,28 @@ static const Backup *find_backup_by_time(const GPtrArray *backups, gint64 time)
     return NULL;
 }
 
+static gboolean are_of_different_clusters(const Backup *one, const Backup *other)
+{
+    const char *first = backup_origin_of(one).cluster,
+               *second = backup_origin_of(other).cluster;
+    return first && second && !g_str_equal(first, second);
+}
+
+/* Returns the newest usable backup, or NULL. It is foreign only if all are. */
+static const Backup *find_newest_backup(const CopyRun *run, const GPtrArray *backups)
+{
+    const Backup *foreign = NULL;
+    PTR_EACH (const Backup, backup, backups) {
+        if (!is_usable_backup(backup))
+            continue;
+        if (!backup_is_foreign(run->claims, backup))
+            return backup;
+        if (!foreign)
+            foreign = backup;
+    }
+    return foreign;
+}
+
 /* Returns the backups that the target lacks. Skips those dated in the future: after receiving
  * one, a backup server would refuse all older backups. */
 static GPtrArray *list_backups_missing_on_target(const CopyRun *run,
@@ -70,7 +93,12 @@ static GPtrArray *list_backups_missing_on_target(const CopyRun *run,
     GPtrArray *missing = g_ptr_array_new();
     PTR_EACH (Backup, backup, source_backups) {
         const Backup *copy = find_backup_by_time(target_backups, backup->time);
-        if (copy && !is_usable_backup(copy) && is_usable_backup(backup))
+        if (copy && are_of_different_clusters(backup, copy))
+            job_warn(run->copy.job,
+                     "backup %s is not copied: storage %s has another cluster's backup of that "
+                     "name. Give each cluster its own --namespace",
+                     backup->name, run->params.to);
+        else if (copy && !is_usable_backup(copy) && is_usable_backup(backup))
             job_warn(run->copy.job,
                      "the copy of backup %s is damaged, and an existing copy is never "
                      "replaced: delete it from storage %s",
@@ -97,9 +125,9 @@ static void skip_backups_target_would_prune(const CopyRun *run, GPtrArray *missi
     g_ptr_array_extend(all, target_backups, NULL, NULL);
     g_ptr_array_sort(all, backup_compare_newest_first);
 
-    g_autoptr(json_t) rows = backup_prune_plan(all, &run->keep, &spared);
+    g_autoptr(json_t) rows = backup_prune_plan(all, run->claims, &run->keep, &spared);
     WIRE_EACH (pruned_backup_item, row, rows)
-        for (guint k = missing->len; !WIRE_OR(row, kept, TRUE) && k-- > 0;)
+        for (guint k = missing->len; (!row.kept || row.surplus) && k-- > 0;)
             if (g_str_equal(((Backup *)missing->pdata[k])->name, row.id))
                 g_ptr_array_remove_index(missing, k);
 }
@@ -163,7 +191,7 @@ static gboolean is_of_named_guest(const CopyRun *run, const Backup *backup)
     return FALSE;
 }
 
-/* newest: the group's newest usable backup in the source, or NULL. */
+/* newest: from find_newest_backup(), in the source. */
 static void prune_old_backup_copies(CopyRun *run, const char *group, const Backup *newest)
 {
     const char *sample = NULL;
@@ -175,8 +203,8 @@ static void prune_old_backup_copies(CopyRun *run, const char *group, const Backu
 
     g_autoptr(GError) error = NULL;
     const BackupPruneExemptions spared = {wire_strings_from_json(run->spared), .copies = TRUE};
-    run->deleted += backup_prune_group(run->copy.to, group, sample, &run->keep, &spared,
-                                       run->copy.job, &error);
+    run->deleted += backup_prune_group(run->copy.to, group, sample, run->claims, &run->keep,
+                                       &spared, run->copy.job, &error);
     if (error)
         job_warn(run->copy.job, "cannot prune the old backup copies of %s: %s", group,
                  error->message);
@@ -203,11 +231,7 @@ static void copy_backup_group(CopyRun *run, const GPtrArray *source_backups, dou
         if (is_usable_backup(target_backups->pdata[i]))
             run->copy.previous = ((const Backup *)target_backups->pdata[i])->name;
 
-    const Backup *newest = NULL;
-    for (guint i = source_backups->len; i-- > 0;)
-        if (is_usable_backup(source_backups->pdata[i]))
-            newest = source_backups->pdata[i];
-
+    const Backup *newest = find_newest_backup(run, source_backups);
     for (guint i = missing->len; i-- > 0 && !run->stopped;) {
         run->copy.start = end - (end - start) * (i + 1) / missing->len;
         run->copy.end = end - (end - start) * i / missing->len;
@@ -335,6 +359,7 @@ static gboolean run_backup_copy_task(const TaskRequest *request, const Job *job,
     const BackupAllParams retention = backup_all_params(request->params);
     g_auto(CopyRun) run = {.params = backup_copy_params(request->params),
                            .keep = backup_retention_from_params(&retention),
+                           .claims = request->params,
                            .copy = {.job = job},
                            .spared = json_array(),
                            .failures = g_string_new(NULL)};
@@ -362,6 +387,7 @@ static gboolean run_backup_copy_task(const TaskRequest *request, const Job *job,
 static gboolean prepare_copy_task(TaskStart *start, GError **error)
 {
     task_start_set_object(start, "", backup_copy_params(start->params).to, "");
+    json_object_update_new(start->params, backup_claims_read(start->agent, NULL));
     return TRUE;
 }
 

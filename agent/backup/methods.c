@@ -1,8 +1,8 @@
 /* Backup methods that finish quickly. Each runs in a worker, because it accesses a storage,
  * which may hang. */
 #include "agent/backup/dump.h"
+#include "agent/backup/foreign.h"
 #include "agent/backup/live/protection.h"
-#include "agent/backup/owner.h"
 #include "agent/backup/prune.h"
 #include "agent/backup/restore.h"
 #include "agent/backup/settings.h"
@@ -24,7 +24,7 @@ enum { DEADLINE = 60000 };
 
 #define WORKER_INPUT(X)                                                                        \
     X(JSON, params)                                                                            \
-    X(JSON, storages) X(TEXT, node) X(TEXT, state) X(JSON, owners) X(TEXT, cluster)
+    X(JSON, storages) X(TEXT, node) X(TEXT, state) X(JSON, owners) X(JSON, claims)
 WIRE_STRUCT(WorkerInput, worker_input, WORKER_INPUT)
 
 static void submit_job(Request *request, WorkerFunction run, GDestroyNotify free_result,
@@ -33,13 +33,13 @@ static void submit_job(Request *request, WorkerFunction run, GDestroyNotify free
     const Agent *agent = request->agent;
     g_autoptr(json_t) storages = storage_catalog_build(agent);
     g_autoptr(json_t) owners = backup_owners_read(agent);
-    g_autofree char *cluster = backup_cluster_id(agent);
+    g_autoptr(json_t) claims = backup_claims_read(agent, NULL);
     const WorkerInput work = {.params = request->params,
                               .storages = storages,
                               .node = agent->node,
                               .state = agent->config->state,
                               .owners = owners,
-                              .cluster = cluster};
+                              .claims = claims};
 
     /* All methods in this file have a `storage` parameter, so they share backup.verify's
      * parser. */
@@ -64,13 +64,15 @@ static void serve_in_worker(Request *request)
 
 typedef struct {
     const char *of, *storage, *node;
-    const json_t *owners;
+    const json_t *owners, *claims;
     gboolean is_taken; /* some guest is called `of` now */
 } ListFilter;
 
 /* The members of a row that say whose backup it is. */
 #define ROW_ORIGIN(X)                                                                          \
-    X(TEXT, guest) X(STRING, name) X(STRING, identity) X(STRING, uuid) X(STRING, current_name)
+    X(TEXT, guest)                                                                             \
+    X(STRING, name)                                                                            \
+    X(STRING, identity) X(STRING, uuid) X(STRING, current_name) X(STRING, local_name)
 WIRE_STRUCT(RowOrigin, row_origin, ROW_ORIGIN)
 
 static gboolean is_listed_group(const char *group, const char *word)
@@ -117,7 +119,7 @@ static void filter_deleted_guests(const json_t *rows, const char *word, json_t *
     WIRE_EACH (row_origin, row, rows) {
         const gboolean is_called =
             is_listed_group(row.guest, word) || g_strcmp0(row.name, word) == 0;
-        if (row.current_name || is_called || is_of_any_guest(&row, named))
+        if (row.current_name || row.local_name || is_called || is_of_any_guest(&row, named))
             json_array_append(kept, row.json);
     }
 }
@@ -133,10 +135,29 @@ static gboolean has_successor(const json_t *owners, const Backup *backup)
     return origin.name && backup_owners_contain(owners, origin.name);
 }
 
+/* guest: from backup_match_guest(). */
+static void add_ownership(json_t *row, const ListFilter *list, const Backup *backup,
+                          const BackupOwner *guest)
+{
+    const BackupInfo info = backup_info_from_manifest(backup->manifest);
+    wire_set_nonempty_string(row, "cluster", info.cluster);
+
+    if (backup_is_foreign(list->claims, backup)) {
+        wire_set_boolean(row, "other_cluster", TRUE);
+        wire_set_nonempty_string(row, "other_node", info.node);
+        wire_set_nonempty_string(row, "local_name", guest->name);
+    } else if (guest->id) {
+        wire_set_string(row, "current_name", guest->name);
+    } else if (has_successor(list->owners, backup)) {
+        wire_set_boolean(row, "earlier_guest", TRUE);
+    }
+}
+
 static json_t *backup_json_if_guest_matches(const Backup *backup, gconstpointer user)
 {
     const ListFilter *list = user;
-    const BackupOwner owner = backup_find_owner(list->owners, backup);
+    const BackupOrigin origin = backup_origin_of(backup);
+    const BackupOwner owner = backup_match_guest(list->owners, &origin);
     if (!may_be_listed(list, backup, &owner))
         return NULL;
 
@@ -159,7 +180,7 @@ static json_t *backup_json_if_guest_matches(const Backup *backup, gconstpointer 
         backup_notes_split_test_result(backup_notes_from_manifest(backup->manifest));
     json_t *row = json_pack(
         "{s:s,s:s,s:s,s:I,s:o,s:s,s:I,s:b,s:o,s:o,s:o,s:o,s:s,s:s?,s:o*,s:O*,s:O*,"
-        "s:s*,s:s*,s:s*,s:s*,s:o*,s:s*}",
+        "s:s*,s:s*,s:s*,s:s*,s:o*}",
         "id", backup->name, "guest", backup->group, "storage", list->storage, "time",
         (json_int_t)backup->time, "name", wire_json_string_new(info.name), "state", state,
         "size", (json_int_t)size, "protected", backup->is_protected, "checked",
@@ -169,11 +190,9 @@ static json_t *backup_json_if_guest_matches(const Backup *backup, gconstpointer 
         notes.test ? wire_json_string_new(notes.test) : NULL, "excluded_disks",
         info.excluded_disks.items, "excluded_paths", info.excluded_paths.items, "key", key,
         "uuid", WIRE_OR(info, uuid, info.native), "identity", info.identity, "pool_identity",
-        info.pool_identity, "by_tenant", info.by_tenant ? json_true() : NULL, "current_name",
-        owner.id ? owner.name : NULL);
+        info.pool_identity, "by_tenant", info.by_tenant ? json_true() : NULL);
 
-    if (!owner.id && has_successor(list->owners, backup))
-        wire_set_boolean(row, "earlier_guest", TRUE);
+    add_ownership(row, list, backup, &owner);
     if (backup->locked_until)
         wire_set_integer(row, "locked_until", backup->locked_until);
     return row;
@@ -187,6 +206,7 @@ static gboolean list_storage_backups(const WorkerInput *work, const char *storag
                              .storage = storage,
                              .node = work->node,
                              .owners = work->owners,
+                             .claims = work->claims,
                              .is_taken =
                                  params.of && backup_owners_contain(work->owners, params.of)};
     g_autoptr(json_t) ids = backup_owners_find_by_name(work->owners, params.of);
@@ -351,7 +371,7 @@ static gpointer read_cluster_settings_backup(gpointer data, GError **error)
         backup_storage_open(work.storages, params.storage, params.backup, error);
     if (!store)
         return NULL;
-    return backup_settings_read(store, &params, work.state, error);
+    return backup_settings_read(store, &params, work.claims, work.state, error);
 }
 
 static void serve_cluster_settings_restore(Request *request)
@@ -397,17 +417,18 @@ static json_t *plan_prune(BackupStore *store, const BackupPruneParams *params,
         return NULL;
 
     if (!params->of)
-        return backup_prune_plan(all, keep, NULL);
+        return backup_prune_plan(all, work->claims, keep, NULL);
 
     if (params->deleted) {
         g_autoptr(GPtrArray) deleted = backup_select_deleted(all, owners, params->of);
         const BackupMaker maker = {
-            .node = work->node, .cluster = work->cluster, .accepts_unmarked = TRUE};
+            .node = work->node, .claims = work->claims, .accepts_unmarked = TRUE};
         return backup_prune_plan_together(deleted, &maker, keep, NULL);
     }
 
-    g_autoptr(GPtrArray) selected = backup_select_by_word(all, owners, params->of);
-    return backup_prune_plan(selected, keep, NULL);
+    g_autoptr(GPtrArray) selected =
+        backup_select_by_word(all, owners, work->claims, params->of);
+    return backup_prune_plan(selected, work->claims, keep, NULL);
 }
 
 static gpointer run_prune(gpointer data, GError **error)
@@ -437,8 +458,12 @@ static gpointer run_prune(gpointer data, GError **error)
     if (!victims)
         return NULL;
 
-    return json_pack("{s:O,s:o,s:s*}", "backups", rows, "only", victims, "storage",
-                     backup_storage_choose(work.storages, params.storage, NULL));
+    json_t *answer = json_pack("{s:O,s:o,s:s*}", "backups", rows, "only", victims, "storage",
+                               backup_storage_choose(work.storages, params.storage, NULL));
+    g_autoptr(json_t) warnings = backup_prune_list_warnings(rows);
+    if (json_array_size(warnings) > 0)
+        json_object_set(answer, "warnings", warnings);
+    return answer;
 }
 
 const HandlerRow handlers_backup[] = {
@@ -447,6 +472,7 @@ const HandlerRow handlers_backup[] = {
     {"backup.delete", serve_in_worker, .run = run_backup_delete},
     {"backup.set", serve_in_worker, .run = run_set_backup_properties},
     {"backup.prune", serve_in_worker, .run = run_prune},
+    {"backup.adopt", backup_serve_adopt},
     {"backup.settings", backup_settings_serve_cluster_dump},
     {"backup.restore_settings", serve_cluster_settings_restore},
     {NULL, NULL},

@@ -1,5 +1,6 @@
 #include "agent/backup/owner.h"
 
+#include "agent/backup/foreign.h"
 #include "agent/guest/inventory/guests.h"
 #include "agent/store/document.h"
 #include "agent/store/guest_record.h"
@@ -8,11 +9,6 @@
 #include <string.h>
 
 /* ---- the cluster's guests ---- */
-
-char *backup_cluster_id(const Agent *agent)
-{
-    return g_strdup_printf("%016" G_GINT64_MODIFIER "x", store_get_cluster_id(agent->store));
-}
 
 /* The document of a guest that was removed with virsh or lxc-destroy stays. */
 static gboolean has_vanished(const Agent *agent, const char *node, const char *id)
@@ -37,6 +33,7 @@ static void add_owner(json_t *owners, const Agent *agent, const StoreDocument *d
     }
 
     const BackupOwner owner = {.id = id,
+                               .node = record.node,
                                .name = record.name,
                                .identity = record.identity,
                                .native = record.native,
@@ -76,26 +73,33 @@ json_t *backup_owners_find_by_name(const json_t *owners, const char *name)
     return ids;
 }
 
-static gboolean owns(const BackupOwner *guest, const Backup *backup)
+static gboolean owns(const BackupOwner *guest, const BackupOrigin *origin)
 {
-    const BackupOrigin origin = backup_origin_of(backup);
-    if (origin.identity && g_strcmp0(origin.identity, guest->identity) == 0)
+    if (origin->identity && g_strcmp0(origin->identity, guest->identity) == 0)
         return TRUE;
-    if (!origin.uuid)
+    if (!origin->uuid)
         return FALSE;
-    if (g_uuid_string_is_valid(origin.uuid))
-        return g_str_equal(origin.uuid, guest->native) ||
-               strstr(guest->definition, origin.uuid);
+    if (g_uuid_string_is_valid(origin->uuid))
+        return g_str_equal(origin->uuid, guest->native) ||
+               strstr(guest->definition, origin->uuid);
 
-    return !origin.identity && g_str_equal(origin.uuid, guest->native) &&
-           backup->time >= guest->created;
+    return !origin->identity && g_str_equal(origin->uuid, guest->native) &&
+           origin->time >= guest->created;
 }
 
-BackupOwner backup_find_owner(const json_t *owners, const Backup *backup)
+BackupOwner backup_match_guest(const json_t *owners, const BackupOrigin *origin)
 {
     const BackupOwner guest =
-        backup_owner(json_object_get(owners, backup_group_guest_id(backup->group)));
-    return owns(&guest, backup) ? guest : backup_owner(NULL);
+        backup_owner(json_object_get(owners, backup_group_guest_id(origin->group)));
+    return owns(&guest, origin) ? guest : backup_owner(NULL);
+}
+
+BackupOwner backup_find_owner(const json_t *owners, const json_t *claims,
+                              const BackupOrigin *origin)
+{
+    if (backup_origin_is_foreign(claims, origin))
+        return backup_owner(NULL);
+    return backup_match_guest(owners, origin);
 }
 
 /* ---- comparing backups ---- */
@@ -106,7 +110,9 @@ BackupOrigin backup_origin_of(const Backup *backup)
     return (BackupOrigin){.group = backup->group,
                           .name = info.name,
                           .identity = info.identity,
-                          .uuid = info.uuid ? info.uuid : info.native};
+                          .uuid = info.uuid ? info.uuid : info.native,
+                          .cluster = info.cluster,
+                          .time = backup->time};
 }
 
 gboolean backup_origins_match(const BackupOrigin *one, const BackupOrigin *other)
@@ -163,14 +169,14 @@ static gboolean is_called(const Backup *backup, const char *name, const char *wo
 }
 
 static const Backup *find_newest_of_deleted_guest(const GPtrArray *all, const json_t *owners,
-                                                  const char *word)
+                                                  const json_t *claims, const char *word)
 {
     const Backup *newest = NULL;
     PTR_EACH (const Backup, backup, all) {
         const BackupOrigin origin = backup_origin_of(backup);
         if (!origin.uuid || !is_called(backup, origin.name, word))
             continue;
-        if (backup_find_owner(owners, backup).id)
+        if (backup_match_guest(owners, &origin).id || backup_origin_is_foreign(claims, &origin))
             continue;
         if (!newest || backup->time > newest->time)
             newest = backup;
@@ -179,18 +185,22 @@ static const Backup *find_newest_of_deleted_guest(const GPtrArray *all, const js
 }
 
 /* deleted: a backup of the guest that the word means, if that is a deleted one. */
-static gboolean is_selected(const Backup *backup, const json_t *owners, const char *word,
-                            const Backup *deleted)
+static gboolean is_selected(const Backup *backup, const json_t *owners, const json_t *claims,
+                            const char *word, const Backup *deleted)
 {
-    const BackupOwner owner = backup_find_owner(owners, backup);
+    const BackupOrigin origin = backup_origin_of(backup);
+    const BackupOwner owner = backup_match_guest(owners, &origin);
     if (owner.id)
         return is_called(backup, owner.name, word);
+
+    if (backup_origin_is_foreign(claims, &origin))
+        return is_called(backup, origin.name, word) && !backup_owners_contain(owners, word);
 
     if (!backup->manifest) {
         const json_t *holder = json_object_get(owners, backup_group_guest_id(backup->group));
         return is_called(backup, backup_owner(holder).name, word);
     }
-    if (!backup_origin_of(backup).uuid)
+    if (!origin.uuid)
         return backup_group_is_called(backup->group, word);
 
     if (!deleted || !is_of_same_guest(backup, deleted))
@@ -198,15 +208,16 @@ static gboolean is_selected(const Backup *backup, const json_t *owners, const ch
     return is_called(backup, backup_origin_of(deleted).name, word);
 }
 
-GPtrArray *backup_select_by_word(const GPtrArray *all, const json_t *owners, const char *word)
+GPtrArray *backup_select_by_word(const GPtrArray *all, const json_t *owners,
+                                 const json_t *claims, const char *word)
 {
     const Backup *deleted = NULL;
     if (!backup_owners_contain(owners, word))
-        deleted = find_newest_of_deleted_guest(all, owners, word);
+        deleted = find_newest_of_deleted_guest(all, owners, claims, word);
 
     GPtrArray *selected = g_ptr_array_new();
     PTR_EACH (Backup, backup, all)
-        if (is_selected(backup, owners, word, deleted))
+        if (is_selected(backup, owners, claims, word, deleted))
             g_ptr_array_add(selected, backup);
     return selected;
 }
@@ -222,7 +233,7 @@ GPtrArray *backup_select_deleted(const GPtrArray *all, const json_t *owners, con
         if (backup_group_guest_id(backup->group) != backup->group)
             continue;
 
-        if (!backup_find_owner(owners, backup).id)
+        if (!backup_match_guest(owners, &origin).id)
             g_ptr_array_add(selected, backup);
     }
     return selected;

@@ -2,7 +2,8 @@
  *
  * Names and numbers are reused, so a backup belongs to the guest that has both its ID and its
  * identity (guest/inventory/documents.h), or else its UUID, which a restore keeps. Backups of
- * hand-made containers from before 0.3.0 have only a path to go by.
+ * hand-made containers from before 0.3.0 have only a path to go by. Another cluster's backups
+ * belong to no guest here: see foreign.h, also for `claims`.
  *
  * A `word` is what a user calls a guest: vm/100, 100, ns/a/vm/100 or a name. The functions
  * that take no Agent are pure. */
@@ -15,6 +16,7 @@
  * 1970, or 0. */
 #define BACKUP_OWNER(X)                                                                        \
     X(STRING, id)                                                                              \
+    X(TEXT, node)                                                                              \
     X(TEXT, name) X(STRING, identity) X(TEXT, native) X(TEXT, definition) X(INTEGER, created)
 WIRE_STRUCT(BackupOwner, backup_owner, BACKUP_OWNER)
 
@@ -22,11 +24,10 @@ WIRE_STRUCT(BackupOwner, backup_owner, BACKUP_OWNER)
 typedef struct {
     const char *group, *name, *identity;
     const char *uuid; /* or the path of a container that has none */
+    const char *cluster;
+    gint64 time;
 } BackupOrigin;
 
-/* Returns BackupInfo.cluster (g_free) for new backups. A single node keeps it when it founds a
- * cluster, and gets another when it joins or leaves one. */
-char *backup_cluster_id(const Agent *agent);
 /* Returns a new object with a BackupOwner for each guest of the cluster, by ID. */
 json_t *backup_owners_read(const Agent *agent);
 /* Whether some guest is called that now. */
@@ -34,10 +35,13 @@ gboolean backup_owners_contain(const json_t *owners, const char *word);
 /* Returns a new array with the IDs of the guests that have the name, which may be NULL. */
 json_t *backup_owners_find_by_name(const json_t *owners, const char *name);
 /* Returns the backup's guest. Its `id` is NULL if the cluster does not have it. */
-BackupOwner backup_find_owner(const json_t *owners, const Backup *backup);
+BackupOwner backup_find_owner(const json_t *owners, const json_t *claims,
+                              const BackupOrigin *origin);
+/* Likewise, but for a foreign backup returns the guest that adopting it would give it to. */
+BackupOwner backup_match_guest(const json_t *owners, const BackupOrigin *origin);
 
 BackupOrigin backup_origin_of(const Backup *backup);
-/* Whether two backups are of one guest, in whichever namespaces. */
+/* Whether two backups are of one guest, in whichever namespaces and clusters. */
 gboolean backup_origins_match(const BackupOrigin *one, const BackupOrigin *other);
 
 /* Returns vm/100 for ns/a/vm/100, borrowed. */
@@ -50,8 +54,10 @@ gboolean backup_group_is_called(const char *group, const char *word);
 /* Selects the backups of the same guest as `sample`. */
 GPtrArray *backup_select_same_guest(const GPtrArray *all, const Backup *sample);
 /* Selects the backups of the guest that is called `word` now, or else of the last deleted one
- * that was. A number or ID also selects the backups in its group that identify no guest. */
-GPtrArray *backup_select_by_word(const GPtrArray *all, const json_t *owners, const char *word);
+ * that was. A number or ID also selects the backups in its group that identify no guest.
+ * Includes the foreign ones that the user may mean, so that a plan shows them as spared. */
+GPtrArray *backup_select_by_word(const GPtrArray *all, const json_t *owners,
+                                 const json_t *claims, const char *word);
 /* Selects the backups that deleted guests got while they had the name. Leaves out namespaces,
  * where another cluster's guests would look deleted. */
 GPtrArray *backup_select_deleted(const GPtrArray *all, const json_t *owners, const char *name);

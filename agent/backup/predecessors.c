@@ -1,7 +1,7 @@
 /* The backups of deleted guests that had the name of a job's guest. Retention counts each guest
  * separately, so these pile up where a script recreates a guest. */
 #include "agent/backup/dump.h"
-#include "agent/backup/owner.h"
+#include "agent/backup/foreign.h"
 #include "agent/backup/prune.h"
 #include "agent/backup/storage.h"
 #include "agent/backup/tasks.h"
@@ -14,14 +14,9 @@
 /* For more guests, one list of all backups costs less than a search for each. */
 enum { SEARCHES_MAX = 20 };
 
-#define ADDED_PARAMS(X) X(TEXT, cluster)
-WIRE_STRUCT(AddedParams, added_params, ADDED_PARAMS)
-
 gboolean backup_predecessors_prepare(TaskStart *start, GError **error)
 {
-    g_autofree char *cluster = backup_cluster_id(start->agent);
-    json_object_update_new(start->params,
-                           added_params_json(&(AddedParams){.cluster = cluster}));
+    json_object_update_new(start->params, backup_claims_read(start->agent, NULL));
     return backup_task_check_storage(start, error);
 }
 
@@ -68,7 +63,7 @@ static gboolean search(const Review *review, const char *of, GError **error)
     g_autoptr(json_t) newest = find_newest_rows(rows);
     WIRE_EACH (backup_item, backup, rows) {
         json_t *groups = json_object_get(review->found, backup.name);
-        if (!groups || backup.current_name)
+        if (!groups || backup.current_name || backup.other_cluster)
             continue;
 
         /* A tenant can give a guest the name of another pool's deleted one. */
@@ -116,7 +111,7 @@ static json_t *plan_prune(const Review *review, BackupStore *store, const json_t
     }
 
     const BackupMaker maker = {.node = task_config(review->request->settings).node,
-                               .cluster = added_params(review->request->params).cluster,
+                               .claims = review->request->params,
                                .accepts_unmarked = accepts_unmarked};
     return backup_prune_plan_together(selected, &maker, &review->keep, review->exemptions);
 }
@@ -230,6 +225,10 @@ void backup_warn_if_of_predecessor(const TaskRequest *request, const Job *job)
         task_call_agent(request, "backup.list", backup_list_params_json(&params), NULL);
     const BackupItem backup =
         backup_item(wire_array_find(backup_list_result(answer).backups, "id", restore.backup));
+    if (backup.other_cluster)
+        job_warn(job,
+                 "%s is a backup of %s in another cluster (%s), not of this cluster's %s %s",
+                 backup.id, backup.name, backup.cluster, request->object, request->name);
     if (!backup.earlier_guest)
         return;
 

@@ -1,6 +1,6 @@
 #include "agent/backup/prune.h"
 
-#include "agent/backup/owner.h"
+#include "agent/backup/foreign.h"
 #include "backend/backup/copy.h"
 #include "backend/backup/name.h"
 #include "backend/base/error.h"
@@ -8,6 +8,7 @@
 #include "backend/peer/directory.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/results.h"
+#include "backend/wire/remedy.h"
 
 #include <string.h>
 
@@ -46,7 +47,16 @@ static void keep_while_locked(json_t *row, const Backup *backup)
     wire_set_integer(row, "locked_until", backup->locked_until);
 }
 
-static void plan_guest_backup_retention(const PruneKeep *keep, GPtrArray *group, json_t *rows)
+static void keep_as_foreign(json_t *row, const Backup *backup)
+{
+    wire_set_boolean(row, "surplus", !pruned_backup_item(row).kept);
+    wire_set_boolean(row, "other_cluster", TRUE);
+    wire_set_string(row, "cluster", backup_origin_of(backup).cluster);
+    backup_prune_mark_kept(row, "other cluster");
+}
+
+static void plan_guest_backup_retention(const json_t *claims, const PruneKeep *keep,
+                                        GPtrArray *group, json_t *rows)
 {
     g_autofree const char **reason = g_new0(const char *, group->len + 1);
     prune_select_kept(keep, group, reason);
@@ -57,20 +67,28 @@ static void plan_guest_backup_retention(const PruneKeep *keep, GPtrArray *group,
             json_pack("{s:s,s:o,s:b,s:o}", "id", backup->name, "name",
                       wire_json_string_new(backup_info_from_manifest(backup->manifest).name),
                       "kept", reason[i] != NULL, "why", wire_json_string_new(reason[i]));
-        if (!reason[i] && backup->locked_until)
+        if (backup_is_foreign(claims, backup))
+            keep_as_foreign(row, backup);
+        else if (!reason[i] && backup->locked_until)
             keep_while_locked(row, backup);
         json_array_append_new(rows, row);
     }
 }
 
-/* A deleted guest's number is reused by the next new guest, whose backups must not displace the
- * old guest's last ones. */
-static gboolean is_same_guest(const Backup *one, const Backup *other)
+/* Returns the cluster of a foreign backup, and "" for any other. */
+static const char *get_other_cluster(const json_t *claims, const Backup *backup)
 {
-    if (!g_str_equal(one->group, other->group))
-        return FALSE;
+    return backup_is_foreign(claims, backup) ? backup_origin_of(backup).cluster : "";
+}
+
+/* A deleted guest's number is reused by the next new guest, whose backups must not displace the
+ * old guest's last ones. Nor must those of a copy that was restored in another cluster. */
+static gboolean is_same_guest(const json_t *claims, const Backup *one, const Backup *other)
+{
     if (!one->manifest || !other->manifest)
         return TRUE;
+    if (!g_str_equal(get_other_cluster(claims, one), get_other_cluster(claims, other)))
+        return FALSE;
 
     const BackupOrigin first = backup_origin_of(one);
     const BackupOrigin second = backup_origin_of(other);
@@ -93,62 +111,87 @@ static gboolean is_prune_exempt(const Backup *backup, const BackupPruneExemption
     return exemptions && job && wire_strings_contain(exemptions->jobs, job);
 }
 
-static void plan_retention_per_guest(const GPtrArray *all, const PruneKeep *keep, json_t *rows)
+/* Takes the backup at `from` and its guest's older ones out of `all`, leaving NULL. They may
+ * alternate with those of the group's other guests. */
+static GPtrArray *take_backups_of_guest(GPtrArray *all, guint from, const json_t *claims)
 {
-    for (guint from = 0, to; from < all->len; from = to) {
-        const Backup *first = all->pdata[from];
-        g_autoptr(GPtrArray) group = g_ptr_array_new();
-        for (to = from; to < all->len && is_same_guest(first, all->pdata[to]); to++) {
-            if (!first->manifest)
-                first = all->pdata[to];
-            g_ptr_array_add(group, all->pdata[to]);
-        }
+    const Backup *first = all->pdata[from];
+    GPtrArray *taken = g_ptr_array_new();
+    for (guint i = from; i < all->len; i++) {
+        const Backup *backup = all->pdata[i];
+        if (!backup)
+            continue;
+        if (!g_str_equal(backup->group, first->group))
+            break;
+        if (!is_same_guest(claims, first, backup))
+            continue;
 
-        plan_guest_backup_retention(keep, group, rows);
+        if (!first->manifest)
+            first = backup;
+        g_ptr_array_add(taken, g_steal_pointer(&all->pdata[i]));
+    }
+    return taken;
+}
+
+/* Empties `all`. */
+static void plan_retention_per_guest(GPtrArray *all, const json_t *claims,
+                                     const PruneKeep *keep, json_t *rows)
+{
+    for (guint from = 0; from < all->len; from++) {
+        if (!all->pdata[from])
+            continue;
+
+        g_autoptr(GPtrArray) group = take_backups_of_guest(all, from, claims);
+        plan_guest_backup_retention(claims, keep, group, rows);
     }
 }
 
 /* Backups made by other programs may be interleaved with a guest's own, and are counted
  * separately. So are tenants' backups, which would otherwise displace those of the jobs. */
-json_t *backup_prune_plan(const GPtrArray *all, const PruneKeep *keep,
+json_t *backup_prune_plan(const GPtrArray *all, const json_t *claims, const PruneKeep *keep,
                           const BackupPruneExemptions *exemptions)
 {
     json_t *rows = json_array();
-    g_autoptr(GPtrArray) own = g_ptr_array_new(), foreign = g_ptr_array_new(),
+    g_autoptr(GPtrArray) own = g_ptr_array_new(), third_party = g_ptr_array_new(),
                          by_tenants = g_ptr_array_new();
     PTR_EACH (Backup, backup, all) {
         if (is_prune_exempt(backup, exemptions))
             continue;
 
         if (is_third_party_backup(backup))
-            g_ptr_array_add(foreign, backup);
+            g_ptr_array_add(third_party, backup);
         else if (backup_info_from_manifest(backup->manifest).by_tenant)
             g_ptr_array_add(by_tenants, backup);
         else
             g_ptr_array_add(own, backup);
     }
 
-    plan_retention_per_guest(own, keep, rows);
-    plan_retention_per_guest(by_tenants, keep, rows);
-    plan_retention_per_guest(foreign, keep, rows);
+    plan_retention_per_guest(own, claims, keep, rows);
+    plan_retention_per_guest(by_tenants, claims, keep, rows);
+    plan_retention_per_guest(third_party, claims, keep, rows);
     return rows;
 }
 
 /* Returns a text (g_free) that is the same for backups that may displace each other. */
-static char *describe_series(const Backup *backup)
+static char *describe_series(const json_t *claims, const Backup *backup)
 {
     const BackupInfo info = backup_info_from_manifest(backup->manifest);
     const int namespace_length = (int)(backup_group_guest_id(backup->group) - backup->group);
-    return g_strdup_printf("%.*s %s %d", namespace_length, backup->group,
-                           WIRE_OR(info, pool_identity, ""), info.by_tenant);
+    return g_strdup_printf("%.*s %s %d %s", namespace_length, backup->group,
+                           WIRE_OR(info, pool_identity, ""), info.by_tenant,
+                           get_other_cluster(claims, backup));
 }
 
 /* members is NULL outside a cluster. */
 static gboolean was_made_in_cluster(const Backup *backup, const BackupMaker *maker,
                                     const PeerDirectory *members)
 {
+    const BackupOrigin origin = backup_origin_of(backup);
+    if (backup_origin_is_adopted(maker->claims, &origin))
+        return TRUE;
+
     const BackupInfo info = backup_info_from_manifest(backup->manifest);
-    if (info.cluster && !g_str_equal(info.cluster, maker->cluster))
+    if (info.cluster && g_strcmp0(info.cluster, backup_claims(maker->claims).cluster) != 0)
         return FALSE;
     if (!info.cluster && !maker->accepts_unmarked)
         return FALSE;
@@ -170,10 +213,11 @@ json_t *backup_prune_plan_together(const GPtrArray *all, const BackupMaker *make
     PTR_EACH (Backup, backup, all) {
         if (is_prune_exempt(backup, exemptions))
             continue;
-        if (!was_made_in_cluster(backup, maker, members))
+        if (!was_made_in_cluster(backup, maker, members) &&
+            !backup_is_foreign(maker->claims, backup))
             continue;
 
-        g_autofree char *key = describe_series(backup);
+        g_autofree char *key = describe_series(maker->claims, backup);
         if (!g_hash_table_contains(by_series, key))
             g_hash_table_insert(by_series, g_strdup(key), g_ptr_array_new());
         g_ptr_array_add(g_hash_table_lookup(by_series, key), backup);
@@ -182,9 +226,49 @@ json_t *backup_prune_plan_together(const GPtrArray *all, const BackupMaker *make
     json_t *rows = json_array();
     HASH_EACH (GPtrArray, series, by_series) {
         g_ptr_array_sort(series, backup_compare_newest_first);
-        plan_guest_backup_retention(keep, series, rows);
+        plan_guest_backup_retention(maker->claims, keep, series, rows);
     }
     return rows;
+}
+
+/* Returns a new object with the number of foreign backups in a plan, by cluster. */
+static json_t *count_foreign(const json_t *rows, gboolean only_surplus)
+{
+    json_t *counts = json_object();
+    WIRE_EACH (pruned_backup_item, row, rows)
+        if (row.other_cluster && (row.surplus || !only_surplus))
+            wire_set_integer(counts, row.cluster, wire_get_integer(counts, row.cluster, 0) + 1);
+    return counts;
+}
+
+static char *describe_foreign(const char *cluster, const json_t *count)
+{
+    g_autofree char *advice = backup_foreign_format_advice(cluster);
+    return g_strdup_printf(
+        "retention spares %d of the backups, made by another cluster (%s). %s",
+        (int)json_integer_value(count), cluster, advice);
+}
+
+json_t *backup_prune_list_warnings(const json_t *rows)
+{
+    json_t *warnings = json_array();
+    g_autoptr(json_t) counts = count_foreign(rows, FALSE);
+    JSON_MEMBERS (cluster, count, counts) {
+        g_autofree char *text = describe_foreign(cluster, count);
+        wire_array_add(warnings, text);
+    }
+    return warnings;
+}
+
+static void warn_of_foreign(const json_t *rows, const char *group, gboolean only_surplus,
+                            const Job *job)
+{
+    g_autoptr(json_t) counts = count_foreign(rows, only_surplus);
+    JSON_MEMBERS (cluster, count, counts) {
+        g_autofree char *text = describe_foreign(cluster, count);
+        job_warn(job, "%s: %s", group, text);
+        job_offer_remedy(job, REMEDY("backup.adopt", "cluster", cluster, "preview", "yes"));
+    }
 }
 
 void backup_prune_mark_kept(json_t *row, const char *reason)
@@ -228,8 +312,9 @@ static GPtrArray *select_guest_of_backup(const GPtrArray *all, const char *name)
 }
 
 guint backup_prune_group(BackupStore *store, const char *group, const char *sample,
-                         const PruneKeep *keep, const BackupPruneExemptions *exemptions,
-                         const Job *job, GError **error)
+                         const json_t *claims, const PruneKeep *keep,
+                         const BackupPruneExemptions *exemptions, const Job *job,
+                         GError **error)
 {
     g_autoptr(GPtrArray) all = backup_list(store, group, error);
     if (!all)
@@ -237,6 +322,9 @@ guint backup_prune_group(BackupStore *store, const char *group, const char *samp
 
     g_autoptr(GPtrArray) selected =
         sample ? select_guest_of_backup(all, sample) : g_ptr_array_ref(all);
-    g_autoptr(json_t) rows = backup_prune_plan(selected, keep, exemptions);
+    g_autoptr(json_t) rows = backup_prune_plan(selected, claims, keep, exemptions);
+
+    /* Without a sample, they may be of any guest, and matter only once they pile up. */
+    warn_of_foreign(rows, group, sample == NULL, job);
     return backup_prune_apply(store, rows, job, error);
 }

@@ -1,8 +1,8 @@
 /* The tasks backup.run and backup.thaw. */
 #include "agent/backup/dump.h"
+#include "agent/backup/foreign.h"
 #include "agent/backup/halt.h"
 #include "agent/backup/hook.h"
-#include "agent/backup/owner.h"
 #include "agent/backup/selection.h"
 #include "agent/backup/settings.h"
 #include "agent/backup/storage.h"
@@ -30,6 +30,7 @@
 #include "backend/guest/driver.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/results.h"
+#include "backend/wire/remedy.h"
 #include "backend/wire/task.h"
 
 #include <sched.h>
@@ -40,13 +41,13 @@
 enum { NICENESS = 15 };
 enum { FULL_DAYS = 30, FREEZE_SECONDS = 60, DAY_S = 86400 };
 
-/* Parameters added by add_backup_task_params(). Tags and notes are part of a backup. quota:
- * that of the guest's pool, if a tenant makes the backup. job_storage: see
+/* Parameters added by add_backup_task_params(), beside the claims. Tags and notes are part of a
+ * backup. quota: that of the guest's pool, if a tenant makes the backup. job_storage: see
  * find_storage_of_job(). */
 #define RUN_EXTRAS(X)                                                                          \
     X(JSON, document)                                                                          \
     X(STRING, identity)                                                                        \
-    X(STRING, pool_identity) X(JSON, quota) X(STRING, cluster) X(STRING, job_storage)
+    X(STRING, pool_identity) X(JSON, quota) X(STRING, job_storage)
 WIRE_STRUCT(RunExtras, run_extras, RUN_EXTRAS)
 
 /* backup.run's journal, which the guest driver extends. ended: the backup is complete, and only
@@ -163,6 +164,30 @@ static json_t *log_and_build_backup_result(const GuestBackup *backup)
         json_sprintf("%s of %s are new in %s", stored, size, session->store->label));
 }
 
+typedef struct {
+    const json_t *claims;
+    const Job *job;
+    gboolean has_warned;
+} ParentSearch;
+
+/* A BackupFilter. It meets a foreign backup only if that is newer than the guest's last. */
+static gboolean accept_parent(const Backup *backup, gpointer user)
+{
+    ParentSearch *search = user;
+    if (!backup_is_foreign(search->claims, backup))
+        return TRUE;
+    if (search->has_warned)
+        return FALSE;
+
+    const char *cluster = backup_origin_of(backup).cluster;
+    g_autofree char *advice = backup_foreign_format_advice(cluster);
+    job_warn(search->job, "the previous backup, %s, was made by another cluster (%s). %s",
+             backup->name, cluster, advice);
+    job_offer_remedy(search->job, REMEDY("backup.adopt", "cluster", cluster, "preview", "yes"));
+    search->has_warned = TRUE;
+    return FALSE;
+}
+
 static gboolean back_up_to_store(const TaskRequest *request, BackupStore *store,
                                  const char *group, const Job *job, json_t **result,
                                  GError **error)
@@ -175,7 +200,8 @@ static gboolean back_up_to_store(const TaskRequest *request, BackupStore *store,
     job_log(job, "writing the backup %s to %s", backup_writer_get_backup_name(writer),
             store->label);
 
-    g_autoptr(Backup) newest = backup_find_last(store, group);
+    ParentSearch search = {.claims = request->params, .job = job};
+    g_autoptr(Backup) newest = backup_find_last(store, group, accept_parent, &search);
     g_autoptr(BackupReader) before =
         newest ? backup_reader_open(store, newest->name, job, NULL) : NULL;
     const BackupInfo last = backup_info_from_manifest(before ? before->manifest : NULL);
@@ -220,7 +246,7 @@ static gboolean back_up_to_store(const TaskRequest *request, BackupStore *store,
                  .identity = extras.identity,
                  .pool_identity = extras.pool_identity,
                  .by_tenant = extras.quota != NULL,
-                 .cluster = extras.cluster,
+                 .cluster = backup_claims(request->params).cluster,
                  .node = config.node,
                  .job = backup_task_schedule_name(request),
                  .chunk_size = choose_chunk_size(&params, &last)}};
@@ -518,16 +544,16 @@ static gboolean add_backup_task_params(TaskStart *start, GError **error)
     g_autoptr(json_t) quota = start->request->caller->role < WIRE_ROLE_OPERATOR
                                   ? resource_pool_read_quota(start->agent->store, pool)
                                   : NULL;
-    g_autofree char *cluster = backup_cluster_id(start->agent);
     g_autofree char *job_storage = find_storage_of_job(start);
 
     const RunExtras extras = {.document = document,
                               .identity = identity,
                               .pool_identity = pool_identity,
                               .quota = quota,
-                              .cluster = cluster,
                               .job_storage = job_storage};
     (void)json_object_update_new(start->params, run_extras_json(&extras));
+    (void)json_object_update_new(start->params,
+                                 backup_claims_read(start->agent, start->object));
     return TRUE;
 }
 

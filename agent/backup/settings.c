@@ -1,6 +1,7 @@
 #include "agent/backup/settings.h"
 
 #include "agent/agent.h"
+#include "agent/backup/foreign.h"
 #include "agent/backup/job/destination.h"
 #include "agent/rpc/roles.h"
 #include "agent/schedule/schedules.h"
@@ -101,6 +102,57 @@ static gboolean is_requested_settings_backup(const Backup *backup,
            !g_str_has_prefix(backup->group + strlen(prefix), "ns/");
 }
 
+/* Returns the cluster whose settings are wanted, or NULL if no backup records one. `all` is
+ * sorted newest first. */
+static const char *choose_cluster(const GPtrArray *all,
+                                  const BackupRestoreSettingsParams *params,
+                                  const json_t *claims)
+{
+    if (params->cluster)
+        return params->cluster;
+
+    const char *foreign = NULL;
+    PTR_EACH (const Backup, backup, all) {
+        const char *cluster = backup_origin_of(backup).cluster;
+        if (!cluster || !is_requested_settings_backup(backup, params))
+            continue;
+        if (!backup_is_foreign(claims, backup))
+            return cluster;
+        if (!foreign)
+            foreign = cluster;
+    }
+    return foreign;
+}
+
+/* Returns the requested backups of one cluster, borrowed from `all`. Warns of each other one.
+ */
+static GPtrArray *select_backups(const GPtrArray *all,
+                                 const BackupRestoreSettingsParams *params,
+                                 const json_t *claims, json_t *warnings)
+{
+    const char *wanted = choose_cluster(all, params, claims);
+    g_autoptr(json_t) named = json_object();
+    GPtrArray *selected = g_ptr_array_new();
+
+    PTR_EACH (Backup, backup, all) {
+        if (!is_requested_settings_backup(backup, params))
+            continue;
+
+        const BackupInfo info = backup_info_from_manifest(backup->manifest);
+        if (g_strcmp0(info.cluster, wanted) == 0 || (!info.cluster && !params->cluster)) {
+            g_ptr_array_add(selected, backup);
+        } else if (info.cluster && !json_object_get(named, info.cluster)) {
+            wire_set_boolean(named, info.cluster, TRUE);
+            wire_array_add_printf(
+                warnings,
+                "the settings of cluster %s, last saved by its node %s in %s, are left out: to "
+                "restore those instead, add --cluster %s",
+                info.cluster, WIRE_OR(info, node, "?"), backup->name, info.cluster);
+        }
+    }
+    return selected;
+}
+
 /* Writes each file under its base name; no other part of a path from the backup is used. */
 static gboolean restore_node_files(const json_t *files, const char *directory, gboolean preview,
                                    json_t *written, GError **error)
@@ -122,20 +174,22 @@ static gboolean restore_node_files(const json_t *files, const char *directory, g
 }
 
 json_t *backup_settings_read(BackupStore *store, const BackupRestoreSettingsParams *params,
-                             const char *state, GError **error)
+                             const json_t *claims, const char *state, GError **error)
 {
     g_autoptr(GPtrArray) all = backup_list(store, NULL, error);
     g_autoptr(GHashTable) nodes = g_hash_table_new(g_str_hash, g_str_equal);
-    g_autoptr(json_t) found = json_pack("{s:[]}", "files");
+    g_autoptr(json_t) found = json_pack("{s:[],s:[]}", "files", "warnings");
     if (!all)
         return NULL;
 
-    gboolean has_documents = FALSE;
     g_ptr_array_sort(all, backup_compare_newest_first);
-    PTR_EACH (const Backup, backup, all) {
+    g_autoptr(GPtrArray) selected =
+        select_backups(all, params, claims, json_object_get(found, "warnings"));
+
+    gboolean has_documents = FALSE;
+    PTR_EACH (const Backup, backup, selected) {
         const char *node = backup_info_from_manifest(backup->manifest).node;
-        if (!is_requested_settings_backup(backup, params) || !node ||
-            !backup_name_part_is_valid(node, strlen(node)) ||
+        if (!node || !backup_name_part_is_valid(node, strlen(node)) ||
             !g_hash_table_add(nodes, (gpointer)(gintptr)node))
             continue;
 
@@ -160,15 +214,16 @@ json_t *backup_settings_read(BackupStore *store, const BackupRestoreSettingsPara
         json_object_set_new(found, "documents", json_deep_copy(settings.documents));
         json_object_update_new(found, json_pack("{s:s,s:I}", "backup", backup->name, "time",
                                                 (json_int_t)backup->time));
+        wire_set_boolean(found, "other_cluster", backup_is_foreign(claims, backup));
     }
 
     if (has_documents)
         return g_steal_pointer(&found);
-    return wire_fail_null(
-        error, WIRE_ERROR_NOT_FOUND,
-        "no backup in %s has the cluster's settings: check --namespace, and see what 'gantry "
-        "backup ls' says; backups made by Gantry 0.1.0 have none",
-        store->label);
+    return wire_fail_null(error, WIRE_ERROR_NOT_FOUND,
+                          "no backup in %s has the cluster's settings: check --namespace and "
+                          "--cluster, and see what 'gantry "
+                          "backup ls' says; backups made by Gantry 0.1.0 have none",
+                          store->label);
 }
 
 /* ---- restoring settings into the store ---- */
@@ -180,7 +235,8 @@ typedef struct {
 
 /* Strips from a restored document the state that applied only to the backed-up cluster: a
  * storage may now be a new disk, and a job has missed no run. The caller frees the result. */
-static char *strip_host_state_from_document(const char *path, const char *text)
+static char *strip_host_state_from_document(const char *path, const char *text,
+                                            gboolean disable_jobs)
 {
     gboolean schedule = g_str_has_prefix(path, SCHEDULE_FOLDER "/");
     g_autoptr(json_t) document = json_loads(text, 0, NULL);
@@ -191,6 +247,8 @@ static char *strip_host_state_from_document(const char *path, const char *text)
     (void)json_object_del(document, schedule ? "asked" : "marker");
     if (schedule)
         wire_set_integer(document, "since", wire_now_unix_seconds());
+    if (schedule && disable_jobs)
+        wire_set_boolean(document, "off", TRUE);
     return json_dumps(document, JSON_COMPACT);
 }
 
@@ -199,6 +257,8 @@ static StoreTransaction *build_restore_transaction(const Store *store, gpointer 
 {
     const SettingsRestore *adding = user;
     const SavedSettings settings = saved_settings(adding->saved);
+    const BackupRestoreSettingsParams params =
+        backup_restore_settings_params(adding->request->params);
     StoreTransaction *transaction = store_transaction_new();
     json_t *added = json_array(), *kept = json_array(), *withheld = json_array();
 
@@ -213,8 +273,8 @@ static StoreTransaction *build_restore_transaction(const Store *store, gpointer 
         } else if (revoked && g_regex_match_simple("^(role|token|user)/", path, 0, 0)) {
             wire_array_add(withheld, path);
         } else {
-            g_autofree char *content =
-                strip_host_state_from_document(path, json_string_value(text));
+            g_autofree char *content = strip_host_state_from_document(
+                path, json_string_value(text), params.disable_jobs);
             wire_array_add(added, path);
             store_transaction_require_absent(transaction, path);
             store_transaction_put(transaction, path, content, strlen(content));
@@ -231,6 +291,24 @@ static void add_paths_to_report(json_t *report, const char *what, const json_t *
 {
     JSON_EACH (path, paths)
         wire_array_add_printf(report, "%s %s", what, json_string_value(path));
+}
+
+static void warn_of_jobs(const Request *request, const BackupRestoreSettingsResult *restored)
+{
+    if (!restored->other_cluster ||
+        backup_restore_settings_params(request->params).disable_jobs)
+        return;
+
+    STRINGS_EACH (path, restored->added) {
+        if (!g_str_has_prefix(path, SCHEDULE_FOLDER "/"))
+            continue;
+
+        wire_array_add(json_object_get(restored->json, "warnings"),
+                       "restored jobs run as they did in the other cluster, and write to the "
+                       "same storages: if it is still in use, restore them with "
+                       "--disable-jobs, or disable them now");
+        return;
+    }
 }
 
 static void on_settings_stored(guint64 revision, const GError *error, gpointer user)
@@ -250,6 +328,7 @@ static void on_settings_stored(guint64 revision, const GError *error, gpointer u
                         restored.files.items);
     backup_destination_report_added(adding->request->agent, restored.added, report);
 
+    warn_of_jobs(adding->request, &restored);
     json_object_set_new(answer, "report", report);
     (void)json_object_del(answer, "documents");
     request_finish_with_worker_result(error ? NULL : g_steal_pointer(&answer), error,

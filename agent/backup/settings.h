@@ -25,11 +25,12 @@ void backup_settings_serve_cluster_dump(Request *request);
 gboolean backup_settings_save(const TaskRequest *request, BackupWriter *writer, const Job *job,
                               GError **error);
 
-/* Reads the cluster configuration from the backup that params name, or from the newest. Unless
- * it is a preview, writes each node's files below the directory `state`. Returns a new {backup,
- * documents, files}. Blocks. */
+/* Reads the cluster configuration from the backup that params name, or from the newest; this
+ * cluster's come before foreign ones (foreign.h). Unless it is a preview, writes each node's
+ * files below the directory `state`. Returns a new {backup, documents, files, warnings}.
+ * Blocks. */
 json_t *backup_settings_read(BackupStore *store, const BackupRestoreSettingsParams *params,
-                             const char *state, GError **error);
+                             const json_t *claims, const char *state, GError **error);
 /* Adds the backed-up settings documents in `saved` to the cluster store, and replies to the
  * request. Takes ownership of saved. */
 void backup_settings_restore_to_cluster(Request *request, json_t *saved);

@@ -9,6 +9,7 @@
  *   mapping/NAME                               guest/inventory/mappings.h
  *   nodes/NAME                                 cluster/nodes.h
  *   cluster/settings                           cluster/settings/settings.h
+ *   cluster/adopted/ID                         backup/foreign.h
  *   console/settings                           cluster/settings/console_settings.h
  *   role/...                                   rpc/roles.h
  *   access/revoked                             rpc/roles.h

@@ -63,6 +63,9 @@ gint64 backup_file_size(const json_t *manifest, const char *file);
 
 /* ---- finding ---- */
 
+/* A backup that is further ahead of this node's clock is dated in the future. */
+enum { BACKUP_CLOCK_SKEW_S = 300 };
+
 /* Returns an array of Backup for one group, or for all groups if group is NULL. Each group is
  * sorted newest first. */
 GPtrArray *backup_list(BackupStore *store, const char *group, GError **error);
@@ -96,10 +99,12 @@ gboolean backup_list_rows(BackupStore *store, const BackupListing *listing, json
                           GError **error);
 /* Protects a backup, waiting for as long as it is in use: a server may verify each new one. */
 gboolean backup_protect(BackupStore *store, const char *name, const Job *job, GError **error);
+typedef gboolean (*BackupFilter)(const Backup *backup, gpointer user);
 /* Returns the group's newest finished backup that is neither damaged nor dated in the future.
  * Returns NULL if there is none, or if it is encrypted differently from a new backup and so
- * could share no chunks with it. */
-Backup *backup_find_last(BackupStore *store, const char *group);
+ * could share no chunks with it. accepts, which may be NULL, is asked of each, newest first. */
+Backup *backup_find_last(BackupStore *store, const char *group, BackupFilter accepts,
+                         gpointer user);
 
 /* ---- reading ---- */
 

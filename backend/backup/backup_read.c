@@ -167,14 +167,20 @@ static gboolean backup_uses_current_key(const BackupStore *store, const json_t *
            g_strcmp0(backup_signing_key_fingerprint(manifest), store->key->fingerprint) == 0;
 }
 
-Backup *backup_find_last(BackupStore *store, const char *group)
+Backup *backup_find_last(BackupStore *store, const char *group, BackupFilter accepts,
+                         gpointer user)
 {
     g_autoptr(GPtrArray) all = backup_list(store, group, NULL);
-    PTR_EACH (const Backup, backup, all)
-        if (backup->manifest && !backup->future && !backup_is_damaged(backup))
-            return backup_uses_current_key(store, backup->manifest)
-                       ? g_ptr_array_steal_index(all, EACH_INDEX(backup))
-                       : NULL;
+    PTR_EACH (const Backup, backup, all) {
+        if (!backup->manifest || backup->future || backup_is_damaged(backup))
+            continue;
+        if (accepts && !accepts(backup, user))
+            continue;
+
+        if (!backup_uses_current_key(store, backup->manifest))
+            return NULL;
+        return g_ptr_array_steal_index(all, EACH_INDEX(backup));
+    }
     return NULL;
 }
 

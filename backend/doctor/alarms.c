@@ -102,6 +102,8 @@ const Check doctor_checks_alarms[] = {
      .call = CALL("guest.logs", "guest", "{object}", "node", "{node}")},
     {"replica", .alarms = "replica/", ABOUT_OBJECT, .command = "gantry replica ls",
      .call = CALL("replica.list")},
+    {"backup-writers", .alarms = "backup-writers/", ABOUT_NODE_OBJECT,
+     .command = "gantry backup ls --storage {object}", .call = CALL("backup.list")},
     {"schedule", .alarms = "schedule/", ABOUT_NODE_OBJECT,
      .remedy = "fix the cause, and run the schedule again",
      .command = "gantry schedule run {object}",

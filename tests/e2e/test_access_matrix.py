@@ -27,6 +27,7 @@ NOT_FOR_ROOT = {
         cluster.device_remove cluster.upgrade cluster.upgrade_resume cluster.upgrade_abandon node.rename
         replica.test guest.take guest.recover node.upgrade_record""",
     "test_guest_snapshot_jobs.py": "snapshot.all snapshot.job_run",
+    "test_backup_clusters.py": "backup.adopt",
     "test_backup_live.py": "backup.restore_resume backup.restore_abandon",
     "test_ceph.py": "ceph.init ceph.add ceph.replace ceph.remove ceph.remove_node",
     "test_cluster_outlive.py": "cluster.resync cluster.recover",

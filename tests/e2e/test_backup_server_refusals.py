@@ -59,9 +59,10 @@ def listing(server, rpc):
         return requests.count("/snapshots"), requests.count("/download"), table.count("vm/90"), table.count(" many ")
     count = 2000 if server.is_real else 50
     server.sh('python3 -B -c "$1" $2', MANY, count)
-    # The agent's periodic check may add a request for a list.
+    # The agent's periodic check may add requests for a list, and for its guests' new manifests.
     lib.becomes("a brief list takes one request", (1, 0, count, 0), lambda: ls("--brief"))
-    same("a guest's list reads only its own manifests", (count // 10,) * 3, ls("903")[1:])
+    unread = map(str, range(903, 910))
+    lib.becomes("a guest's list reads only its own manifests", (count // 10,) * 3, lambda: ls(next(unread))[1:])
     lib.becomes("and its own group", 1, lambda: ls("903")[0])
     same("the full list has all names", (count, count), ls()[2:])
     server.sh("for backup in vm/900/*Z; do echo damage >$backup/index.json.blob; done; rm -r vm/90[1-9]")

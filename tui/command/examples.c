@@ -237,6 +237,7 @@ static const char *const examples[] = {
     "backup get vm/100/2026-12-17T20:00:00Z /etc/hostname",
     "backup test vm/100/2026-12-17T20:00:00Z",
     "backup restore-settings --storage usb --preview",
+    "backup adopt 5f0c9a2e7b31d648 --preview",
     "backup prune --daily 14 --monthly 6 --preview",
     "backup job-add nightly 02:30 --keep-daily 14",
     "backup job-set nightly --except test",

@@ -234,6 +234,7 @@ static const Command commands[] = {
     {"backup", "key-export", command_call_and_print_text, "backup.key_export", "file"},
     {"backup", "restore-settings", command_call_and_print_text, "backup.restore_settings",
      "report"},
+    {"backup", "adopt", command_call_and_print_text, "backup.adopt", "report"},
     {"backup", "prune", command_backup_prune, "backup.prune", "backups", .confirms = true},
     {"snapshot", "ls", command_list_from_all_members, "snapshot.list", "snapshots",
      .optional = "of"},

@@ -1,5 +1,6 @@
 #include "agent/backup/health/health.h"
 
+#include "agent/backup/foreign.h"
 #include "agent/backup/selection.h"
 #include "agent/backup/storage.h"
 #include "agent/core/inventory.h"
@@ -60,7 +61,7 @@ static void add_problem(const Checkup *checkup, const char *key, const char *obj
     json_object_set_new(checkup->problems, key, backup_problem_json(&problem));
 }
 
-/* ---- damaged backups ---- */
+/* ---- damaged backups, and other clusters' ---- */
 
 static void check_storage(const Checkup *checkup, const char *storage, const json_t *survey)
 {
@@ -85,10 +86,38 @@ static void check_storage(const Checkup *checkup, const char *storage, const jso
     add_problem(checkup, key, storage, text, ids);
 }
 
-static void keep_damage_of_unread_storages(const Checkup *checkup, const json_t *catalog)
+static void check_writers(const Checkup *checkup, const char *storage, const json_t *survey)
+{
+    const json_t *writers = backup_survey(survey).other_writers;
+    const char *cluster = NULL;
+    g_autoptr(GPtrArray) names = g_ptr_array_new_with_free_func(g_free);
+    g_autoptr(json_t) ids = json_array();
+    WIRE_EACH (cluster_guest_item, guest, checkup->guests) {
+        if (!json_object_get(writers, guest.id))
+            continue;
+
+        cluster = wire_get_string(writers, guest.id, "");
+        text_array_add_printf(names, "%s %s", guest.id, guest.name);
+        wire_array_add(ids, guest.id);
+    }
+    if (!cluster)
+        return;
+
+    g_autofree char *key = g_strconcat("backup-writers/", storage, NULL);
+    g_autofree char *guests = join_names(names);
+    g_autofree char *advice = backup_foreign_format_advice(cluster);
+    g_autofree char *text =
+        g_strdup_printf("another cluster writes its backups among those of %s on storage %s, "
+                        "so a recovery or a server's pruning can confuse them. %s",
+                        guests, storage, advice);
+    add_problem(checkup, key, storage, text, ids);
+}
+
+static void keep_problems_of_unread_storages(const Checkup *checkup, const json_t *catalog,
+                                             const char *prefix)
 {
     JSON_MEMBERS (storage, document, catalog) {
-        g_autofree char *key = g_strconcat("backup-damaged/", storage, NULL);
+        g_autofree char *key = g_strconcat(prefix, storage, NULL);
         json_t *known = json_object_get(checkup->before, key);
         if (known && !json_object_get(checkup->surveys, storage))
             json_object_set(checkup->problems, key, known);
@@ -185,11 +214,14 @@ json_t *backup_health_find_problems(const Agent *agent, const json_t *surveys,
                              .before = before,
                              .guests = guests,
                              .problems = json_object()};
-    JSON_MEMBERS (storage, survey, surveys)
+    JSON_MEMBERS (storage, survey, surveys) {
         check_storage(&checkup, storage, survey);
+        check_writers(&checkup, storage, survey);
+    }
 
     g_autoptr(json_t) catalog = storage_catalog_read_for_this_node(agent);
-    keep_damage_of_unread_storages(&checkup, catalog);
+    keep_problems_of_unread_storages(&checkup, catalog, "backup-damaged/");
+    keep_problems_of_unread_storages(&checkup, catalog, "backup-writers/");
 
     g_autoptr(json_t) jobs = schedule_table_to_json(agent->schedules, JOB_METHOD);
     WIRE_EACH (backup_job_item, job, jobs)

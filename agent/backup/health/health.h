@@ -10,10 +10,14 @@ WIRE_STRUCT(NewestBackup, newest_backup, NEWEST_BACKUP)
 /* The last successful listing of a storage, which began at `time`, in seconds since 1970.
  * newest: a NewestBackup by guest ID. good: the time of the newest undamaged one, likewise.
  * good_days, bad_days: masks (days.h) of the undamaged and the damaged ones, likewise.
+ * other_writers: another cluster that saves a guest in the same group, likewise.
+ * origins: what the next survey need not read again from manifests, by backup.
  * cpu: the processor time of the listing, in microseconds. */
 #define BACKUP_SURVEY(X)                                                                       \
     X(INTEGER, time)                                                                           \
-    X(JSON, newest) X(JSON, good) X(JSON, good_days) X(JSON, bad_days) X(INTEGER, cpu)
+    X(JSON, newest)                                                                            \
+    X(JSON, good)                                                                              \
+    X(JSON, good_days) X(JSON, bad_days) X(JSON, other_writers) X(JSON, origins) X(INTEGER, cpu)
 WIRE_STRUCT(BackupSurvey, backup_survey, BACKUP_SURVEY)
 
 /* guests: their IDs, as an array. */
@@ -24,6 +28,7 @@ WIRE_STRUCT(BackupProblem, backup_problem, BACKUP_PROBLEM)
  * guests:
  *
  *    backup-damaged/STORAGE   a guest's newest backup is there, and is damaged
+ *    backup-writers/STORAGE   another cluster writes to a guest's group there
  *    backup-stale/JOB         a guest has no backup from the job's last run or later
  *
  * A run that fails or is missed has the schedule's own alarm. surveys: a BackupSurvey by

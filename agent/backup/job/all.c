@@ -78,8 +78,8 @@ static void prune_old_backups(const BatchGuest *backup, gpointer user)
     g_autofree char *group = backup_group_path(batch->params.namespace, backup->id);
     const char *made = backup_run_result(backup->watch.result).backup;
     if (store)
-        batch->deleted +=
-            backup_prune_group(store, group, made, &keep, &spared, batch->job, &failure);
+        batch->deleted += backup_prune_group(store, group, made, batch->request->params, &keep,
+                                             &spared, batch->job, &failure);
     if (failure)
         job_warn(batch->job, "cannot prune the old backups of %s: %s", backup->id,
                  failure->message);

@@ -3,6 +3,7 @@
 
 #include "agent/store/audit.h"
 #include "agent/store/document.h"
+#include "agent/store/guest_record.h"
 #include "backend/base/text.h"
 #include "backend/guest/driver.h"
 #include "backend/store/documents.h"
@@ -51,6 +52,25 @@ gboolean guest_prejoin_matches_cluster_guest(GuestDocuments *documents,
     g_autoptr(GBytes) here = alone ? store_content_to_bytes(alone) : NULL;
     return guest_driver_of(owner->kind)->native_is_unique ||
            (here && there && g_bytes_equal(here, there));
+}
+
+void guest_keep_prejoin_identity(const GuestDocuments *documents, const GuestVmidClaim *owner,
+                                 json_t *content)
+{
+    const GArray *alone = store_get_pre_join_documents(documents->store);
+    if (!alone || owner->claimed)
+        return;
+
+    g_autofree char *path = guest_document_path(owner->number, "");
+    ARRAY_EACH (const StoreWrite, write, alone) {
+        if (!g_str_equal(write->path, path))
+            continue;
+
+        g_autoptr(json_t) object = document_parse(write->content);
+        const GuestRecord record = guest_record(object);
+        if (g_strcmp0(record.native, owner->native) == 0)
+            wire_set_nonempty_string(content, "identity", record.identity);
+    }
 }
 
 gboolean guest_has_prejoin_metadata(GuestDocuments *documents, const GuestVmidClaim *owner)

@@ -242,6 +242,7 @@ gboolean guest_quota_check_backups(const TaskRequest *request, const json_t *quo
     gint64 count = 0;
     JSON_EACH (backup, json_object_get(listed, "backups"))
         count += wire_get_boolean(backup, "by_tenant", FALSE) &&
+                 !wire_get_boolean(backup, "other_cluster", FALSE) &&
                  g_strcmp0(wire_get_string(backup, member, NULL), owner) == 0;
     if (count < most)
         return TRUE;

@@ -14,6 +14,12 @@
     ROW("namespace", WIRE_TYPE_STRING, false, 0, 256, .label = "Namespace",                    \
         .help = "separates this cluster's backups from others in the storage, e.g. berlin")
 
+#define CLUSTER                                                                                \
+    ROW("cluster", WIRE_TYPE_STRING, false, 1, 64, .since = "0.5.0",                           \
+        .label = "Made by cluster",                                                            \
+        .help = "use only the backups of the cluster with this ID" BY_DEFAULT(                 \
+            "this cluster's, or else the newest"))
+
 #define CHUNKS                                                                                 \
     ROW("chunk_size", WIRE_TYPE_STRING, false, .choices = "4M|1M", .label = "Chunk size",      \
         .help =                                                                                \
@@ -206,6 +212,7 @@ static const WireParameter restore_all_parameters[] = {
     BANDWIDTH,
     STORAGE,
     NAMESPACE,
+    CLUSTER,
     END_OF_PARAMETERS};
 
 static const WireParameter restore_settings_parameters[] = {
@@ -214,6 +221,17 @@ static const WireParameter restore_settings_parameters[] = {
     {"preview", WIRE_TYPE_BOOLEAN, false, .help = "only show what would be added"},
     STORAGE,
     NAMESPACE,
+    CLUSTER,
+    {"disable_jobs", WIRE_TYPE_BOOLEAN, false, .since = "0.5.0", .label = "Disable jobs",
+     .help = "restore jobs and schedules switched off, as for a rehearsal"},
+    END_OF_PARAMETERS};
+
+static const WireParameter adopt_parameters[] = {
+    {"cluster", WIRE_TYPE_STRING, true, 1, 64, .label = "Made by cluster",
+     .help = "the other cluster's ID, as in the list of backups"},
+    {"of", WIRE_TYPE_STRING, false, 1, 256, .names = WIRE_NAMES_GUEST,
+     .help = "only this guest's backups: vm/100, 100 or its name"},
+    {"preview", WIRE_TYPE_BOOLEAN, false, .help = "only show what would be adopted"},
     END_OF_PARAMETERS};
 
 static const WireParameter export_parameters[] = {
@@ -290,7 +308,15 @@ FIELDS(backup_fields, FIELD("id", TEXT, "its identifier", "BACKUP"),
        FIELD("problem", STRING, "what is wrong with it"),
        FIELD("locked_until", INTEGER, "when its Object Lock ends", NULL, AS_WHEN),
        FIELD("current_name", STRING, "the guest's name now, if the cluster still has it"),
-       FIELD("earlier_guest", BOOLEAN, "its guest is gone, and another has the name or ID"));
+       FIELD("earlier_guest", BOOLEAN, "its guest is gone, and another has the name or ID"),
+       FIELD("identity", STRING, "its guest's identity in the cluster that made it"),
+       FIELD("uuid", STRING, "its guest's UUID, or the path of a container without one"),
+       FIELD("cluster", STRING, "the ID of the cluster that made it", .since = "0.5.0"),
+       FIELD("other_cluster", BOOLEAN, "it is another cluster's, and not adopted",
+             .since = "0.5.0"),
+       FIELD("other_node", STRING, "if so, the node that made it", .since = "0.5.0"),
+       FIELD("local_name", STRING, "if so, the guest here that has its ID and UUID",
+             .since = "0.5.0"));
 
 FIELDS(backup_file_fields, FIELD("type", STRING, "the type of file", "TYPE"),
        FIELD("mode", STRING, "its permissions", "MODE"),
@@ -303,7 +329,12 @@ FIELDS(backup_file_fields, FIELD("type", STRING, "the type of file", "TYPE"),
 FIELDS(pruned_backup_fields, FIELD("id", TEXT, "its identifier", "BACKUP"),
        FIELD("name", STRING, "the guest's name", "NAME"),
        FIELD("kept", BOOLEAN, "it is not deleted", "STAYS", AS_YES),
-       FIELD("why", STRING, "the reason", "WHY"));
+       FIELD("why", STRING, "the reason", "WHY"),
+       FIELD("other_cluster", BOOLEAN, "it is another cluster's, and so is kept",
+             .since = "0.5.0"),
+       FIELD("cluster", STRING, "if so, that cluster's ID", .since = "0.5.0"),
+       FIELD("surplus", BOOLEAN, "if so, the rules would not keep it in that cluster",
+             .since = "0.5.0"));
 
 const WireMethod wire_methods_backup[] = {
     TASK_COMMAND("backup.run", OPERATOR, run_parameters,
@@ -380,6 +411,8 @@ const WireMethod wire_methods_backup[] = {
                    FIELD("kept", STRINGS, "those that existed already"),
                    FIELD("withheld", STRINGS, "those that may have been revoked since"),
                    FIELD("files", STRINGS, "copies of the nodes' configuration"),
+                   FIELD("other_cluster", BOOLEAN, "the backup is another cluster's",
+                         .since = "0.5.0"),
                    FIELD("report", STRINGS, "the same as lines of text"))),
     {"backup.settings", ADMIN, false, false, NULL,
      "the cluster's settings, as stored in each backup", "documents, texts by path",
@@ -402,6 +435,12 @@ const WireMethod wire_methods_backup[] = {
            "storage; backups; only, the ids of those that are not kept",
            .loses = "the backups that the rules do not keep are deleted for good",
            LISTS({"backups", "pruned_backup", pruned_backup_fields})),
+    CHANGE(
+        "backup.adopt", ADMIN, adopt_parameters,
+        "makes another cluster's present backups count as this one's, so that jobs prune them",
+        "the adopted backups; warnings",
+        RETURNS(FIELD("backups", JSON, "their rows of backup.list, from before the adoption"),
+                FIELD("report", STRINGS, "the same as lines of text"))),
     TASK_COMMAND(
         "backup.clean", ADMIN,
         PARAMETERS({"complete", WIRE_TYPE_BOOLEAN, false,

@@ -224,7 +224,7 @@ static BackupSession *pbs_store_open_reader(BackupStore *store, const char *name
 static BackupSession *pbs_store_open_writer(BackupStore *store, const char *group,
                                             gint64 earliest, const Job *job, GError **error)
 {
-    g_autoptr(Backup) last = backup_find_last(store, group);
+    g_autoptr(Backup) last = backup_find_last(store, group, NULL, NULL);
     char *name = backup_name_from_group_and_time(
         group, MAX(earliest, g_get_real_time() / G_USEC_PER_SEC));
 

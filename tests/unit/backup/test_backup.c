@@ -222,7 +222,7 @@ static void test_unfinished(Fixture *fixture, gconstpointer data)
     g_autofree char *name = g_strdup(backup_writer_get_backup_name(writer));
     g_assert_true(backup_writer_add_blob(writer, "a.blob", "x", 1, NULL));
     g_assert_null(backup_reader_open(store, name, NULL, NULL));
-    g_assert_null(backup_find_last(store, "ct/7"));
+    g_assert_null(backup_find_last(store, "ct/7", NULL, NULL));
 
     backup_writer_free(writer);
     g_autoptr(GPtrArray) all = backup_list(store, NULL, NULL);
@@ -293,7 +293,7 @@ static void test_verify(Fixture *fixture, gconstpointer data)
     g_assert_true(store->ops->verify(store, "node1", NULL, &verified, NULL));
     g_assert_cmpuint(verified.damaged_chunks, ==, 1);
     g_assert_cmpuint(verified.damaged_backups, ==, 1);
-    g_assert_null(backup_find_last(store, "vm/400"));
+    g_assert_null(backup_find_last(store, "vm/400", NULL, NULL));
 
     g_autofree char *again = save_image(store, "vm/400", 2, 0, 41, &stats);
     g_assert_true(store->ops->verify(store, "node1", NULL, &verified, NULL));
@@ -324,7 +324,7 @@ static void test_damage_while_writing(Fixture *fixture, gconstpointer data)
     g_assert_false(backup_writer_finish(writer, NULL, &error));
     g_assert_cmpint(wire_error_code(error), ==, WIRE_ERROR_STORAGE);
     g_clear_pointer(&writer, backup_writer_free);
-    g_assert_null(backup_find_last(store, "vm/401"));
+    g_assert_null(backup_find_last(store, "vm/401", NULL, NULL));
 }
 
 /* Wherever the descriptors run out, that is a failure: no damage, and no store without backups.
@@ -352,7 +352,7 @@ static void test_verify_starved(Fixture *fixture, gconstpointer data)
         g_assert_true(all ? all->len == 1 && ((Backup *)all->pdata[0])->manifest
                           : !backup_error_is_damage(unlisted));
         g_assert_true(has_chunk(fixture, &chunk));
-        g_autoptr(Backup) last = backup_find_last(store, "vm/400");
+        g_autoptr(Backup) last = backup_find_last(store, "vm/400", NULL, NULL);
         g_assert_nonnull(last);
     }
 

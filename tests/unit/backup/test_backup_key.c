@@ -145,12 +145,12 @@ static void test_backup(void)
     const char *name = backup_writer_get_backup_name(writer);
     g_assert_true(backup_writer_add_blob(writer, "a.blob", "abc", 3, NULL));
     g_assert_true(backup_writer_finish(writer, NULL, NULL));
-    g_autoptr(Backup) last = backup_find_last(store, "vm/100");
+    g_autoptr(Backup) last = backup_find_last(store, "vm/100", NULL, NULL);
     g_assert_nonnull(last);
 
     /* After a change of keys it is still read, but nothing is built on it. */
     store->key = store->keys->pdata[0];
-    g_assert_null(backup_find_last(store, "vm/100"));
+    g_assert_null(backup_find_last(store, "vm/100", NULL, NULL));
     g_assert_true(store->ops->set_notes(store, name, "not signed", NULL));
     g_autoptr(BackupReader) reader = backup_reader_open(store, name, NULL, NULL);
     g_autoptr(GBytes) blob = backup_reader_read_blob(reader, "a.blob", NULL);

@@ -94,7 +94,8 @@ static void set_last_backup_times(const GuestDetails *self, const json_t *result
 {
     g_autoptr(json_t) newest = json_object();
     JSON_EACH (row, json_object_get(result, "backups"))
-        if (g_str_equal(wire_get_string(row, "state", ""), "good"))
+        if (g_str_equal(wire_get_string(row, "state", ""), "good") &&
+            !wire_get_boolean(row, "other_cluster", FALSE))
             keep_newest_timestamp_per_guest(newest, row, wire_get_integer(row, "time", 0));
     bool complete = !json_object_get(result, "silent") &&
                     model_choose_node_to_query(console_inventory(self->console),

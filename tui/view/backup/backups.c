@@ -16,6 +16,9 @@ static void add_display_fields_to_backup_row(const ListPage *page, json_t *row)
     if (backup.earlier_guest)
         json_object_set_new(row, "label",
                             json_sprintf("%s (earlier guest)", backup_item(row).name));
+    if (backup.other_cluster)
+        json_object_set_new(row, "label",
+                            json_sprintf("%s (other cluster)", backup_item(row).name));
 }
 
 static char *describe_deletion(const ListPage *page, const json_t *row)
@@ -23,7 +26,8 @@ static char *describe_deletion(const ListPage *page, const json_t *row)
     g_autofree char *when = page_format_json_timestamp(row, "time");
     size_t others = 0;
     JSON_EACH (other, list_page_get_unfiltered_rows(page))
-        others += json_equal(json_object_get(other, "guest"), json_object_get(row, "guest")) &&
+        others += backup_item(other).other_cluster == backup_item(row).other_cluster &&
+                  json_equal(json_object_get(other, "guest"), json_object_get(row, "guest")) &&
                   !json_equal(json_object_get(other, "id"), json_object_get(row, "id"));
     return g_strdup_printf("It was made at %s, on %s.%s", when ? when : "an unknown time",
                            backup_item(row).storage,
@@ -67,6 +71,8 @@ static const ListColumn columns[] = {
     {"problem", "Problem", LIST_PROBLEM, .detail = true},
     {"locked_until", "Locked until", LIST_WHEN, .detail = true},
     {"job", "Job", .detail = true},
+    {"cluster", "Made by cluster", .detail = true},
+    {"other_node", "On its node", .detail = true},
     {"checked", "Verified", .detail = true},
     {"test", "Last test", .detail = true},
     {"key", "Encrypted by", .detail = true},
@@ -84,6 +90,8 @@ static const ListAction actions_of_backups[] = {
     {NULL, NULL, "backup.verify"},
     {"v", NULL, "backup.verify", "storage", .begin = backup_open_storage_form},
     {NULL, NULL, "backup.prune", "storage", .run = backup_open_prune_form},
+    {NULL, NULL, "backup.adopt"},
+    {NULL, NULL, "backup.adopt", "cluster", .when = "other_cluster"},
     {NULL, NULL, "backup.clean"},
     {NULL, NULL, "backup.clean", "storage", .begin = backup_open_storage_form},
     {NULL, NULL, "backup.restore.all"},

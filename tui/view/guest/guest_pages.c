@@ -242,7 +242,9 @@ static void add_guest_fields_to_backup_row(const ListPage *page, json_t *row)
     const char *name = WIRE_OR(backup, current_name, backup.name);
 
     wire_set_string(row, "guest", list_page_get_inventory_ref(page)->id);
-    if (backup.earlier_guest)
+    if (backup.other_cluster)
+        json_object_set_new(row, "other", json_sprintf("%s (other cluster)", name));
+    else if (backup.earlier_guest)
         json_object_set_new(row, "other", json_sprintf("%s (earlier guest)", name));
     else if (guest && *name && g_strcmp0(name, guest->name) != 0)
         wire_set_string(row, "other", name);

@@ -1,9 +1,9 @@
-#include "agent/backup/monitor.h"
+#include "agent/backup/health/monitor.h"
 
+#include "agent/backup/foreign.h"
 #include "agent/backup/health/days.h"
 #include "agent/backup/health/health.h"
-#include "agent/backup/owner.h"
-#include "agent/backup/storage.h"
+#include "agent/backup/health/survey.h"
 #include "agent/core/alarms.h"
 #include "agent/core/inventory.h"
 #include "agent/notify/notifier.h"
@@ -13,8 +13,6 @@
 #include "backend/storage/document.h"
 #include "backend/storage/drivers/backups_only.h"
 #include "backend/wire/params/results.h"
-
-#include <time.h>
 
 enum { TICK = 5, DIRECTORY_EVERY = 60, SERVER_EVERY = 600, PAUSE_MAX = 3600 }; /* seconds */
 /* The pause after a listing, as a multiple of its processor time and of its duration. A busy
@@ -41,6 +39,7 @@ struct BackupMonitor {
     double tasks_seen; /* tasks that ended before, in seconds since 1970, have been noticed */
     gboolean has_news; /* the surveys have changed since they were judged */
     gboolean has_recalled; /* the problems from before the agent's start */
+    guint64 adoptions;     /* their revision when last seen */
     guint timer;
 };
 
@@ -51,77 +50,13 @@ static void watched_storage_free(gpointer data)
     g_free(storage);
 }
 
-/* ---- in a worker ---- */
-
-#define SURVEY_ORDER(X) X(TEXT, storage) X(JSON, catalog) X(JSON, owners)
-WIRE_STRUCT(SurveyOrder, survey_order, SURVEY_ORDER)
-
-/* A server's list and a damaged manifest identify no guest, so number and time decide there. */
-static gboolean is_of_present_guest(const Backup *backup, const json_t *owners)
-{
-    if (backup_origin_of(backup).uuid)
-        return backup_find_owner(owners, backup).id != NULL;
-
-    const BackupOwner holder =
-        backup_owner(json_object_get(owners, backup_group_guest_id(backup->group)));
-    return holder.id && backup->time >= holder.created;
-}
-
-static json_t *describe_backup(const Backup *backup, gconstpointer owners)
-{
-    const gboolean is_finished = backup->manifest || backup->problem;
-    if (!is_finished || backup->future || !is_of_present_guest(backup, owners))
-        return NULL;
-
-    return newest_backup_json(&(NewestBackup){.guest = backup_group_guest_id(backup->group),
-                                              .time = backup->time,
-                                              .damaged = backup_is_damaged(backup)});
-}
-
-static gint64 thread_cpu_microseconds(void)
-{
-    struct timespec time = {0};
-    (void)clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
-    return time.tv_sec * G_USEC_PER_SEC + time.tv_nsec / 1000;
-}
-
-static gpointer survey_storage(gpointer data, GError **error)
-{
-    const SurveyOrder order = survey_order(data);
-    const gint64 began = wire_now_unix_seconds();
-    const gint64 cpu_before = thread_cpu_microseconds();
-    const BackupListing listing = {.row = describe_backup, .user = order.owners, .brief = TRUE};
-    g_autoptr(json_t) rows = json_array();
-    if (!backup_storage_list_backups(order.catalog, order.storage, &listing, rows, error))
-        return NULL;
-
-    g_autoptr(json_t) newest = json_object();
-    g_autoptr(json_t) good = json_object();
-    g_autoptr(json_t) good_days = json_object();
-    g_autoptr(json_t) bad_days = json_object();
-    WIRE_EACH (newest_backup, backup, rows) {
-        backup_days_add(backup.damaged ? bad_days : good_days, backup.guest, backup.time,
-                        began);
-        if (!backup.damaged && backup.time > wire_get_integer(good, backup.guest, 0))
-            wire_set_integer(good, backup.guest, backup.time);
-        if (backup.time > newest_backup(json_object_get(newest, backup.guest)).time)
-            json_object_set(newest, backup.guest, backup.json);
-    }
-
-    return backup_survey_json(&(BackupSurvey){.time = began,
-                                              .newest = newest,
-                                              .good = good,
-                                              .good_days = good_days,
-                                              .bad_days = bad_days,
-                                              .cpu = thread_cpu_microseconds() - cpu_before});
-}
-
 /* ---- alarms ---- */
 
 static void raise_alarm(const Agent *agent, const char *key, BackupProblem found)
 {
+    const gboolean is_warning = g_str_has_prefix(key, "backup-writers/");
     const Problem problem = {.key = key,
-                             .severity = EVENT_ERROR,
+                             .severity = is_warning ? EVENT_WARNING : EVENT_ERROR,
                              .object = found.object,
                              .text = found.text,
                              .guests = found.guests};
@@ -164,7 +99,8 @@ static void recall_problems(BackupMonitor *monitor)
     g_autoptr(json_t) reported = notifier_list_reported(monitor->agent->notifier);
     JSON_MEMBERS (key, entry, reported) {
         if (!g_str_has_prefix(key, "backup-damaged/") &&
-            !g_str_has_prefix(key, "backup-stale/"))
+            !g_str_has_prefix(key, "backup-stale/") &&
+            !g_str_has_prefix(key, "backup-writers/"))
             continue;
 
         const BackupProblem problem = {.object = strchr(key, '/') + 1,
@@ -213,9 +149,18 @@ static void start_survey(WatchedStorage *storage, const json_t *catalog, const j
     storage->is_listing = TRUE;
     storage->is_outdated = FALSE;
 
-    const SurveyOrder order = {.storage = storage->name, .catalog = catalog, .owners = owners};
+    const Agent *agent = storage->monitor->agent;
+    const json_t *last = json_object_get(storage->monitor->surveys, storage->name);
+    g_autoptr(json_t) claims = backup_claims_read(agent, NULL);
+    const SurveyOrder order = {.storage = storage->name,
+                               .catalog = catalog,
+                               .owners = owners,
+                               .claims = claims,
+                               .node = agent->node,
+                               .origins = backup_survey(last).origins};
+
     g_autofree char *key = g_strconcat("the check of the backups on ", storage->name, NULL);
-    worker_submit_json_in_out(storage->monitor->agent->workers, key, DEADLINE, survey_storage,
+    worker_submit_json_in_out(agent->workers, key, DEADLINE, backup_survey_storage,
                               survey_order_json(&order), on_surveyed, storage);
 }
 
@@ -300,7 +245,10 @@ static gboolean on_tick(gpointer user)
     if (monitor->has_news)
         update_alarms(monitor);
 
-    const gboolean is_outdated = notice_ended_tasks(monitor);
+    const guint64 adoptions = backup_adoptions_get_revision(agent);
+    const gboolean is_outdated = notice_ended_tasks(monitor) || adoptions != monitor->adoptions;
+    monitor->adoptions = adoptions;
+
     g_autoptr(json_t) owners = NULL;
     JSON_MEMBERS (name, document, catalog) {
         const StorageDriver *driver = storage_driver_find(storage_document(document).kind);

@@ -1,0 +1,212 @@
+#include "agent/backup/health/survey.h"
+
+#include "agent/backup/foreign.h"
+#include "agent/backup/health/days.h"
+#include "agent/backup/health/health.h"
+#include "agent/backup/storage.h"
+
+#include <time.h>
+
+/* Seconds after its last backup for which a cluster counts as a writer: covers a weekly job. */
+enum { WRITER_LIFETIME = 8 * 86400 };
+
+/* anonymous: it has a manifest, or a part of one, that identifies no guest. */
+#define SURVEYED_BACKUP(X)                                                                     \
+    X(TEXT, id)                                                                                \
+    X(TEXT, group)                                                                             \
+    X(INTEGER, time)                                                                           \
+    X(BOOLEAN, damaged)                                                                        \
+    X(BOOLEAN, anonymous) X(STRING, cluster) X(STRING, identity) X(STRING, uuid)
+WIRE_STRUCT(SurveyedBackup, surveyed_backup, SURVEYED_BACKUP)
+
+static BackupOwner find_id_holder(const SurveyOrder *order, const char *group)
+{
+    return backup_owner(json_object_get(order->owners, backup_group_guest_id(group)));
+}
+
+static BackupOrigin origin_of_row(const SurveyedBackup *row)
+{
+    return (BackupOrigin){.group = row->group,
+                          .identity = row->identity,
+                          .uuid = row->uuid,
+                          .cluster = row->cluster,
+                          .time = row->time};
+}
+
+/* ---- listing ---- */
+
+static json_t *describe_backup(const Backup *backup, gconstpointer order)
+{
+    const gboolean is_finished = backup->manifest || backup->problem;
+    if (!is_finished || backup->future || !find_id_holder(order, backup->group).id)
+        return NULL;
+
+    const BackupOrigin origin = backup_origin_of(backup);
+    return surveyed_backup_json(&(SurveyedBackup){.id = backup->name,
+                                                  .group = backup->group,
+                                                  .time = backup->time,
+                                                  .damaged = backup_is_damaged(backup),
+                                                  .anonymous = backup->manifest && !origin.uuid,
+                                                  .cluster = origin.cluster,
+                                                  .identity = origin.identity,
+                                                  .uuid = origin.uuid});
+}
+
+/* Adds the origins of these guests' backups, from their manifests. */
+static gboolean read_origins(const SurveyOrder *order, WireStrings guests, json_t *origins,
+                             GError **error)
+{
+    if (guests.count == 0)
+        return TRUE;
+
+    const BackupListing listing = {
+        .row = describe_backup,
+        .user = order,
+        .search = {.word = wire_strings_get_nth(guests, 0), .ids = guests}};
+    g_autoptr(json_t) rows = json_array();
+    if (!backup_storage_list_backups(order->catalog, order->storage, &listing, rows, error))
+        return FALSE;
+
+    WIRE_EACH (surveyed_backup, row, rows) {
+        const SurveyedBackup origin = {
+            .cluster = row.cluster, .identity = row.identity, .uuid = row.uuid};
+        if (row.uuid || row.anonymous)
+            json_object_set_new(origins, row.id, surveyed_backup_json(&origin));
+    }
+    return TRUE;
+}
+
+/* A server's list identifies no guest, and each manifest costs a request. So they are read only
+ * for this node's guests, when one has a new backup. Returns BackupSurvey.origins. */
+static json_t *identify_rows(const SurveyOrder *order, json_t *rows, GError **error)
+{
+    g_autoptr(json_t) origins = json_object();
+    g_autoptr(json_t) unread = json_array();
+    WIRE_EACH (surveyed_backup, row, rows) {
+        if (!row.anonymous)
+            continue;
+
+        const BackupOwner holder = find_id_holder(order, row.group);
+        const json_t *known = json_object_get(order->origins, row.id);
+        if (known)
+            json_object_set_new(origins, row.id, json_deep_copy(known));
+        else if (g_str_equal(holder.node, order->node) && !wire_array_has(unread, holder.id))
+            wire_array_add(unread, holder.id);
+    }
+
+    if (!read_origins(order, wire_strings_from_json(unread), origins, error))
+        return NULL;
+
+    WIRE_EACH (surveyed_backup, row, rows)
+        (void)json_object_update_missing(row.json, json_object_get(origins, row.id));
+    return g_steal_pointer(&origins);
+}
+
+/* Number and time decide for a backup that identifies no guest. */
+static gboolean is_of_present_guest(const SurveyOrder *order, const SurveyedBackup *row)
+{
+    if (!row->uuid)
+        return row->time >= find_id_holder(order, row->group).created;
+
+    const BackupOrigin origin = origin_of_row(row);
+    return backup_find_owner(order->owners, order->claims, &origin).id != NULL;
+}
+
+/* ---- other writers ---- */
+
+static void keep_if_newer(json_t *newest, const char *key, const SurveyedBackup *row)
+{
+    if (row->time > surveyed_backup(json_object_get(newest, key)).time)
+        json_object_set(newest, key, row->json);
+}
+
+/* Backups from before a guest was restored here do not show that their cluster still exists. */
+static gboolean is_by_other_writer(const SurveyOrder *order, const SurveyedBackup *row)
+{
+    const BackupOrigin origin = origin_of_row(row);
+    if (!backup_origin_is_foreign(order->claims, &origin))
+        return FALSE;
+
+    const BackupOwner restored = backup_match_guest(order->owners, &origin);
+    return !restored.id || row->time > restored.created;
+}
+
+/* Returns BackupSurvey.other_writers. Only each cluster's newest backup of a guest ID counts,
+ * so the first one in another namespace ends the conflict for both. */
+static json_t *find_other_writers(const SurveyOrder *order, const json_t *rows, gint64 now)
+{
+    g_autoptr(json_t) own = json_object(), others = json_object();
+    WIRE_EACH (surveyed_backup, row, rows) {
+        if (!row.cluster || row.time < now - WRITER_LIFETIME)
+            continue;
+
+        const char *guest = backup_group_guest_id(row.group);
+        g_autofree char *writer = g_strconcat(guest, " ", row.cluster, NULL);
+        if (is_of_present_guest(order, &row))
+            keep_if_newer(own, guest, &row);
+        else if (is_by_other_writer(order, &row))
+            keep_if_newer(others, writer, &row);
+    }
+
+    json_t *writers = json_object();
+    JSON_MEMBERS (writer, newest, others) {
+        const SurveyedBackup other = surveyed_backup(newest);
+        const char *guest = backup_group_guest_id(other.group);
+        if (g_str_equal(surveyed_backup(json_object_get(own, guest)).group, other.group))
+            wire_set_string(writers, guest, other.cluster);
+    }
+    return writers;
+}
+
+/* ---- the survey ---- */
+
+static gint64 thread_cpu_microseconds(void)
+{
+    struct timespec time = {0};
+    (void)clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
+    return time.tv_sec * G_USEC_PER_SEC + time.tv_nsec / 1000;
+}
+
+gpointer backup_survey_storage(gpointer data, GError **error)
+{
+    const SurveyOrder order = survey_order(data);
+    const gint64 began = wire_now_unix_seconds();
+    const gint64 cpu_before = thread_cpu_microseconds();
+    const BackupListing listing = {.row = describe_backup, .user = &order, .brief = TRUE};
+    g_autoptr(json_t) rows = json_array();
+    if (!backup_storage_list_backups(order.catalog, order.storage, &listing, rows, error))
+        return NULL;
+
+    g_autoptr(json_t) origins = identify_rows(&order, rows, error);
+    if (!origins)
+        return NULL;
+
+    g_autoptr(json_t) newest = json_object();
+    g_autoptr(json_t) good = json_object();
+    g_autoptr(json_t) good_days = json_object();
+    g_autoptr(json_t) bad_days = json_object();
+    WIRE_EACH (surveyed_backup, row, rows) {
+        if (!is_of_present_guest(&order, &row))
+            continue;
+
+        const NewestBackup backup = {.guest = backup_group_guest_id(row.group),
+                                     .time = row.time,
+                                     .damaged = row.damaged};
+        backup_days_add(backup.damaged ? bad_days : good_days, backup.guest, backup.time,
+                        began);
+        if (!backup.damaged && backup.time > wire_get_integer(good, backup.guest, 0))
+            wire_set_integer(good, backup.guest, backup.time);
+        if (backup.time > newest_backup(json_object_get(newest, backup.guest)).time)
+            json_object_set_new(newest, backup.guest, newest_backup_json(&backup));
+    }
+
+    g_autoptr(json_t) other_writers = find_other_writers(&order, rows, began);
+    return backup_survey_json(&(BackupSurvey){.time = began,
+                                              .newest = newest,
+                                              .good = good,
+                                              .good_days = good_days,
+                                              .bad_days = bad_days,
+                                              .other_writers = other_writers,
+                                              .origins = origins,
+                                              .cpu = thread_cpu_microseconds() - cpu_before});
+}
