@@ -71,6 +71,9 @@ static const json_t *list_backups(const RecoveryFacts *facts, const char *node)
 /* The name must match too, because a deleted guest may have had the same number. */
 static gboolean is_usable_backup(BackupItem backup, const RecoveryRow *row)
 {
+    if (backup.other_cluster)
+        return FALSE;
+
     const char *name = wire_get_string(backup.json, "current_name", backup.name);
     return g_str_has_suffix(backup.guest, row->guest) && g_str_equal(name, row->name) &&
            g_str_equal(backup.state, "good") && !backup.problem;

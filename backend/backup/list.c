@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-enum { LIST_MAX = 200000, CLOCK_SKEW_S = 300, THREADS = 4 };
+enum { LIST_MAX = 200000, THREADS = 4 };
 
 /* If group is NULL, lists the backups of all backup groups, with list_brief(). */
 static gboolean list_group_backups(BackupStore *store, const char *group, GPtrArray *found,
@@ -21,7 +21,7 @@ static gboolean list_group_backups(BackupStore *store, const char *group, GPtrAr
     const gint64 now = wire_now_unix_seconds();
     for (guint i = first; i < found->len; i++) {
         Backup *backup = found->pdata[i];
-        backup->future = backup->time > now + CLOCK_SKEW_S;
+        backup->future = backup->time > now + BACKUP_CLOCK_SKEW_S;
     }
     return TRUE;
 }

@@ -69,6 +69,9 @@ static json_t *newest_backup_times(const DoctorCheckup *checkup, const char *sta
 {
     json_t *newest = json_object();
     WIRE_EACH (backup_item, backup, doctor_get_collected_data(checkup, "backups", "backups")) {
+        if (backup.other_cluster)
+            continue;
+
         g_autofree char *key =
             g_strconcat(backup.guest, "/", WIRE_OR(backup, current_name, backup.name), NULL);
         if (g_str_equal(backup.state, state) && backup.time > wire_get_integer(newest, key, 0))

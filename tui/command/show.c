@@ -278,12 +278,16 @@ gboolean command_list_rows_from_given_nodes(const CommandContext *cmd, GError **
     return (json_array_size(rows) == 0 && *cmd->status != 0) || command_print_result(cmd, rows);
 }
 
-static void mark_backups_of_earlier_guests(json_t *rows)
+static void mark_backups_of_other_guests(json_t *rows)
 {
     WIRE_EACH (backup_item, backup, rows)
         if (backup.earlier_guest)
             json_object_set_new(backup.json, "name",
                                 json_sprintf("%s (earlier guest)", backup.name));
+        else if (backup.other_cluster)
+            json_object_set_new(backup.json, "name",
+                                json_sprintf("%s (other cluster %s)", backup.name,
+                                             WIRE_OR(backup, cluster, "?")));
 }
 
 gboolean command_list_from_all_members(const CommandContext *cmd, GError **error)
@@ -292,7 +296,7 @@ gboolean command_list_from_all_members(const CommandContext *cmd, GError **error
         return FALSE;
     g_autoptr(json_t) rows = command_query_all_nodes(cmd);
     if (command_is_human_output(cmd) && isatty(STDOUT_FILENO))
-        mark_backups_of_earlier_guests(rows);
+        mark_backups_of_other_guests(rows);
 
     gboolean is_told = *cmd->status != 0 || command_is_human_output(cmd);
     return (json_array_size(rows) == 0 && is_told) || command_print_result(cmd, rows);
@@ -389,6 +393,9 @@ gboolean command_call_and_print_text(const CommandContext *cmd, GError **error)
     g_autoptr(json_t) result = command_call_method(cmd, NULL, error);
     if (!result)
         return FALSE;
+
+    STRINGS_EACH (warning, result_notes(result).warnings)
+        command_print_notice("warning: %s", warning);
     if (!command_is_human_output(cmd))
         return command_print_result(cmd, result);
 

@@ -104,6 +104,10 @@ void guest_documents_flush_deletions(GuestDocuments *documents);
  * VM with the same UUID, or a container with the same definition. */
 gboolean guest_prejoin_matches_cluster_guest(GuestDocuments *documents,
                                              const GuestVmidClaim *owner);
+/* Sets "identity" in a guest's first document in the cluster, if it had the same number before
+ * this node joined. Its backups would otherwise look like another cluster's. */
+void guest_keep_prejoin_identity(const GuestDocuments *documents, const GuestVmidClaim *owner,
+                                 json_t *content);
 /* Returns TRUE if the guest has unmerged metadata from before this node joined the cluster. */
 gboolean guest_has_prejoin_metadata(GuestDocuments *documents, const GuestVmidClaim *owner);
 /* Adds the guest's metadata from before the cluster join to the transaction that reserves its

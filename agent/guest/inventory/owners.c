@@ -309,6 +309,8 @@ void guest_vmid_claim_write_document(GuestDocuments *documents, GuestVmidClaim *
     if (!object)
         json_object_set_new(content, "created",
                             json_real((double)g_get_real_time() / G_USEC_PER_SEC));
+    if (!object)
+        guest_keep_prejoin_identity(documents, owner, content);
     wire_set_nonempty_string(content, "next_native", owner->next_native);
     if (owner->sighting)
         json_object_set(content, "sighting", owner->sighting);

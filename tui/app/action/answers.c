@@ -72,12 +72,22 @@ guint console_describe_backups_to_prune(const json_t *preview, GString *text)
     return count;
 }
 
-void console_show_restore_report(Console *console, const json_t *result)
+static void show_report(Console *console, const char *title, const json_t *result)
 {
     g_autoptr(Page) page = page_new(screen_glyphs(console->screen));
     JSON_EACH (line, json_object_get(result, "report"))
         page_add_line(page, ROLE_TEXT, json_is_string(line) ? json_string_value(line) : "");
-    list_show_text_dialog(console, "Settings from the backup", page);
+    list_show_text_dialog(console, title, page);
+}
+
+void console_show_restore_report(Console *console, const json_t *result)
+{
+    show_report(console, "Settings from the backup", result);
+}
+
+void console_show_adoption_report(Console *console, const json_t *result)
+{
+    show_report(console, "Backups of another cluster", result);
 }
 
 void console_show_failover_preview(Console *console, const json_t *result)

@@ -15,6 +15,7 @@ void console_show_pruned_backups_dialog(struct Console *console, const json_t *r
 /* Action.victims of backup.prune. */
 guint console_describe_backups_to_prune(const json_t *preview, GString *text);
 void console_show_restore_report(struct Console *console, const json_t *result);
+void console_show_adoption_report(struct Console *console, const json_t *result);
 /* After a firewall change: confirms the nodes' new rules over a new connection. */
 void console_confirm_firewall_change(struct Console *console, const json_t *result);
 /* Shows the result of firewall.check. */

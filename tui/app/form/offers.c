@@ -610,10 +610,14 @@ static void load_image_choices(PendingAction *pending, const WireParameter *row,
     }
 }
 
-/* Sorts the newest good backup first, on any storage; it becomes the form's default. */
+/* Sorts this cluster's newest good backup first, on any storage; it becomes the form's default.
+ */
 static gint compare_backups(gconstpointer a, gconstpointer b)
 {
     const BackupItem x = backup_item(*(json_t *const *)a), y = backup_item(*(json_t *const *)b);
+    if (x.other_cluster != y.other_cluster)
+        return x.other_cluster - y.other_cluster;
+
     const int better = g_str_equal(y.state, "good") - g_str_equal(x.state, "good");
     return better ? better : (x.time < y.time) - (x.time > y.time);
 }
@@ -630,6 +634,9 @@ static void load_backups(PendingAction *pending, const WireParameter *row, const
             continue;
 
         const char *mark = backup.earlier_guest ? " (earlier guest)" : "";
+        if (backup.other_cluster)
+            mark = " (other cluster)";
+
         json_t *entry =
             add_choice(pending, row->name, backup.id, NULL,
                        g_strdup_printf("%s%s%s on %s",
@@ -646,7 +653,7 @@ static void preset_last_backup_storage(PendingAction *pending, const WireParamet
 {
     gint64 newest = 0;
     WIRE_EACH (backup_item, backup, backup_list_result(result).backups)
-        if (backup.time > newest) {
+        if (backup.time > newest && !backup.other_cluster) {
             newest = backup.time;
             propose_storage(pending, row, backup.storage, PROPOSAL_LAST_BACKUP);
         }
