@@ -216,6 +216,10 @@ static gboolean collect(Collection *gc, GError **error)
     if (!bucket_for_each(folders, MARK_THREADS, mark_folder, gc, error))
         return FALSE;
 
+    S3Context leased = gc->context;
+    if (!bucket_lease_confirm(gc->lease, &leased, error))
+        return FALSE;
+
     job_report_progress(gc->context.job, 50, "deleting unused chunks");
     return bucket_visit_chunks(&gc->context, NULL, sweep_chunk, gc, error);
 }

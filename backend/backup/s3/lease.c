@@ -5,7 +5,11 @@
  * S3 lists what it has acknowledged, so of two rivals at least one sees the other, and steps
  * back. A thread rewrites the object. Its holder acts only for VALID_SECONDS after sending a
  * renewal, by its monotonic clock; others ignore it after EXPIRY_SECONDS, by the server's. On
- * its own machine, the lease of a dead process is revoked within seconds. */
+ * its own machine, the lease of a dead process is revoked within seconds.
+ *
+ * A lease that has once been missing is lost for good, since a rival may have run meanwhile.
+ * Only versions that the server has listed are deleted by their ID: Garage has no versions, yet
+ * names one for each upload, and deletes the current object whichever ID it is given. */
 #include "backend/backup/s3/private.h"
 #include "backend/base/proc.h"
 #include "backend/base/text.h"
@@ -27,11 +31,10 @@ enum { PURPOSE, MACHINE, PID, RANDOM, NAME_PARTS };
 struct BucketLease {
     S3Client *client;
     char *key;
-    char *version; /* of the last renewal; may be NULL */
     GThread *renewer;
     GMutex mutex; /* protects the fields below */
     GCond ending;
-    gboolean is_ending;
+    gboolean is_ending, is_lost;
     gint64 valid_until; /* monotonic; never moves again once it has passed */
 };
 
@@ -59,22 +62,53 @@ static char *identify_machine(void)
 
 /* ---- holding ---- */
 
+static gboolean is_held(const S3Object *object)
+{
+    const S3Version *current = s3_object_get_current(object);
+    return current && current->size == 0 &&
+           object->listed - current->modified <= EXPIRY_SECONDS;
+}
+
+/* Looks at the lease as a rival would, and records its loss. */
+static S3Object *list_own_lease(BucketLease *lease, const S3Context *context, GError **error)
+{
+    S3Object *object = s3_list_key(context, lease->key, error);
+    if (!object)
+        return NULL;
+
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&lease->mutex);
+    lease->is_lost |= !is_held(object);
+    return object;
+}
+
 static gboolean write_lease(BucketLease *lease, const S3Context *context, GError **error)
 {
     const gint64 valid_until = seconds_from_now(VALID_SECONDS);
     g_autoptr(GBytes) empty = g_bytes_new(NULL, 0);
     const S3Request request = {.method = "PUT", .key = lease->key, .body = empty};
-    g_auto(S3Reply) reply = {0};
-    if (!s3_send(context, &request, &reply, error))
+    if (!s3_send(context, &request, NULL, error))
         return FALSE;
-
-    if (lease->version && reply.version && !g_str_equal(lease->version, reply.version))
-        (void)s3_delete_version(context, lease->key, lease->version, NULL);
-    text_replace_with_copy(&lease->version, reply.version);
 
     g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&lease->mutex);
     if (!lease->valid_until || g_get_monotonic_time() < lease->valid_until)
         lease->valid_until = valid_until;
+    return TRUE;
+}
+
+static gboolean renew_lease(BucketLease *lease, const S3Context *context)
+{
+    g_autoptr(S3Object) object = list_own_lease(lease, context, NULL);
+    if (!object)
+        return FALSE;
+    if (!write_lease(lease, context, NULL))
+        return FALSE;
+    if (object->versions->len < 2)
+        return TRUE;
+
+    /* The server keeps versions, and each renewal adds one. */
+    const S3Version *oldest = object->versions->pdata[0];
+    if (!oldest->is_current)
+        (void)s3_delete_version(context, lease->key, oldest->id, NULL);
     return TRUE;
 }
 
@@ -93,7 +127,7 @@ static gpointer keep_renewing(gpointer data)
     BucketLease *lease = data;
     const S3Context context = {.client = lease->client};
     for (gint64 pause = RENEW_SECONDS; wait_for_renewal(lease, pause);)
-        pause = write_lease(lease, &context, NULL) ? RENEW_SECONDS : RETRY_SECONDS;
+        pause = renew_lease(lease, &context) ? RENEW_SECONDS : RETRY_SECONDS;
     return NULL;
 }
 
@@ -124,7 +158,8 @@ static void withdraw(BucketLease *lease)
     /* A bucket's default retention locks leases too. If both fail, the lease expires. */
     const S3Context context = {.client = lease->client,
                                .deadline = seconds_from_now(RELEASE_SECONDS)};
-    if (!s3_delete_version(&context, lease->key, lease->version, NULL))
+    g_autoptr(S3Object) object = s3_list_key(&context, lease->key, NULL);
+    if (!object || !s3_delete_object(&context, object, NULL))
         (void)s3_hide_key(&context, lease->key, NULL);
 }
 
@@ -138,7 +173,6 @@ void bucket_lease_release(BucketLease *lease)
     g_mutex_clear(&lease->mutex);
     g_cond_clear(&lease->ending);
     g_free(lease->key);
-    g_free(lease->version);
     g_free(lease);
 }
 
@@ -154,6 +188,12 @@ gboolean bucket_lease_limit(BucketLease *lease, S3Context *context, GError **err
             "this task was out of touch with %s for %d minutes, so others may have "
             "changed the chunks there: run it again",
             s3_client_get_url(lease->client), VALID_SECONDS / 60);
+    if (lease->is_lost)
+        return wire_fail(
+            error, WIRE_ERROR_UNAVAILABLE,
+            "this task's lease has disappeared from %s, so others may have changed the chunks "
+            "there: check that nothing else deletes objects in " LEASES ", and run it again",
+            s3_client_get_url(lease->client));
 
     /* An abandoned request could take effect after the lease's release. */
     static const JobEvents no_events = {0};
@@ -161,6 +201,15 @@ gboolean bucket_lease_limit(BucketLease *lease, S3Context *context, GError **err
     context->job = &uncancellable;
     context->deadline = lease->valid_until;
     return TRUE;
+}
+
+gboolean bucket_lease_confirm(BucketLease *lease, S3Context *context, GError **error)
+{
+    g_autoptr(S3Object) object = list_own_lease(lease, context, error);
+    if (!object)
+        return FALSE;
+
+    return bucket_lease_limit(lease, context, error);
 }
 
 /* ---- the others ---- */
@@ -173,13 +222,6 @@ static GStrv split_name(const S3Object *object)
     if (strchr(name, '/') || g_strv_length(parts) != NAME_PARTS)
         return NULL;
     return g_steal_pointer(&parts);
-}
-
-static gboolean is_held(const S3Object *object)
-{
-    const S3Version *current = s3_object_get_current(object);
-    return current && current->size == 0 &&
-           object->listed - current->modified <= EXPIRY_SECONDS;
 }
 
 static gboolean has_died_here(GStrv name)

@@ -52,6 +52,8 @@ BucketLease *bucket_lease_for_cleaning(const S3Context *context, gboolean wait, 
 /* Limits the context to the time for which the lease is sure to hold. Fails with
  * WIRE_ERROR_UNAVAILABLE if it has lapsed. Thread-safe. */
 gboolean bucket_lease_limit(BucketLease *lease, S3Context *context, GError **error);
+/* Like bucket_lease_limit(), after asking the server whether others still see the lease. */
+gboolean bucket_lease_confirm(BucketLease *lease, S3Context *context, GError **error);
 void bucket_lease_release(BucketLease *lease); /* accepts NULL */
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(BucketLease, bucket_lease_release)
 
@@ -109,6 +111,7 @@ gboolean bucket_set_notes(BackupStore *store, const char *name, const char *note
 
 typedef enum {
     CHUNK_MISSING,
+    CHUNK_REFUSED, /* the server does not hand out its current version */
     CHUNK_DAMAGED,
     CHUNK_SEALED, /* its checksum is right, but no key of the store decrypts it */
     CHUNK_INTACT,

@@ -247,7 +247,7 @@ gboolean bucket_finish(BackupSession *base, GBytes *manifest, GError **error)
         return FALSE;
 
     S3Context leased = session->context;
-    if (!bucket_lease_limit(session->lease, &leased, error))
+    if (!bucket_lease_confirm(session->lease, &leased, error))
         return FALSE;
 
     g_autofree char *key = bucket_file_key(base->name, BACKUP_MANIFEST);
