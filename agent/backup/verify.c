@@ -45,6 +45,13 @@ static gboolean run_verify_backups(const TaskRequest *request, const Job *job, j
             stats.unreadable_chunks, stats.damaged_chunks, stats.damaged_backups, request->id,
             store->label);
 
+    if (stats.unreadable_backups > 0)
+        return wire_fail(
+            error, WIRE_ERROR_FAILED,
+            "%s failed to read %u backups, which are not marked, and %u others are damaged: "
+            "'gantry task log %s' has the reasons; check the storage, then verify again",
+            store->label, stats.unreadable_backups, stats.damaged_backups, request->id);
+
     g_autofree char *chunks =
         stats.damaged_chunks
             ? g_strdup_printf("%u %s damaged, and ", stats.damaged_chunks,

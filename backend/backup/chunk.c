@@ -120,9 +120,15 @@ GBytes *backup_chunk_to_blob(const BackupSession *session, const BackupChunk *ch
 
 gboolean backup_error_is_damage(const GError *error)
 {
-    WireErrorCode code = wire_error_code(error);
-    return code != WIRE_ERROR_UNAVAILABLE && code != WIRE_ERROR_TIMEOUT &&
-           code != WIRE_ERROR_CANCELLED;
+    const WireErrorCode code = wire_error_code(error);
+    return code == WIRE_ERROR_NOT_FOUND || code == WIRE_ERROR_PARSE;
+}
+
+gboolean backup_error_is_outage(const GError *error)
+{
+    const WireErrorCode code = wire_error_code(error);
+    return code == WIRE_ERROR_UNAVAILABLE || code == WIRE_ERROR_TIMEOUT ||
+           code == WIRE_ERROR_CANCELLED;
 }
 
 gboolean backup_fail_damaged(GError **error, GError *damage)

@@ -181,21 +181,42 @@ GPtrArray *backup_list_for_guest(BackupStore *store, const BackupSearch *search,
 
 /* ---- rows ---- */
 
+/* Tells single unreadable backups from a store that hands out nothing. The fields are atomic.
+ */
+typedef struct {
+    gint has_read;
+    char *refusal; /* the problem of one unreadable backup, or NULL */
+} Readability;
+
 typedef struct {
     BackupStore *store;
     const char *group;
     const json_t *stamps;
     const BackupListing *listing;
     gint *count; /* number of rows listed for all backup groups together; atomic */
+    Readability *readability;
     json_t *rows;
     GError *failure;
 } GroupListJob;
 
-static void add_backup_rows(const BackupListing *listing, const GPtrArray *backups,
-                            json_t *rows)
+static void record_readability(Readability *readability, const Backup *backup)
 {
-    PTR_EACH (const Backup, backup, backups)
+    if (backup->manifest || backup_is_damaged(backup))
+        g_atomic_int_set(&readability->has_read, TRUE);
+    if (!backup->unreadable)
+        return;
+
+    char *problem = g_strdup(backup->problem);
+    g_free(g_atomic_pointer_exchange(&readability->refusal, problem));
+}
+
+static void add_backup_rows(const BackupListing *listing, const GPtrArray *backups,
+                            json_t *rows, Readability *readability)
+{
+    PTR_EACH (const Backup, backup, backups) {
+        record_readability(readability, backup);
         (void)json_array_append_new(rows, listing->row(backup, listing->user));
+    }
 }
 
 static void run_list_group_backups_job(gpointer data, gpointer unused)
@@ -209,12 +230,12 @@ static void run_list_group_backups_job(gpointer data, gpointer unused)
     if (!found)
         return;
 
-    add_backup_rows(part->listing, found, part->rows);
+    add_backup_rows(part->listing, found, part->rows, part->readability);
     g_atomic_int_add(part->count, (gint)json_array_size(part->rows));
 }
 
 static gboolean list_backups_by_group(BackupStore *store, const BackupListing *listing,
-                                      json_t *rows, GError **error)
+                                      json_t *rows, Readability *readability, GError **error)
 {
     g_autoptr(json_t) stamps = json_object();
     g_autoptr(GPtrArray) groups = find_groups(store, &listing->search, stamps, error);
@@ -236,6 +257,7 @@ static gboolean list_backups_by_group(BackupStore *store, const BackupListing *l
                                .stamps = stamps,
                                .listing = listing,
                                .count = &count,
+                               .readability = readability,
                                .rows = json_array()};
         if (pool)
             g_thread_pool_push(pool, part, NULL);
@@ -254,12 +276,28 @@ static gboolean list_backups_by_group(BackupStore *store, const BackupListing *l
     return !failure || wire_pass(error, &failure);
 }
 
+static gboolean list_rows(BackupStore *store, const BackupListing *listing, json_t *rows,
+                          Readability *readability, GError **error)
+{
+    if (!store->ops->list_brief || !listing->brief)
+        return list_backups_by_group(store, listing, rows, readability, error);
+
+    g_autoptr(GPtrArray) all = backup_list_without_details(store, error);
+    add_backup_rows(listing, all, rows, readability);
+    return all != NULL;
+}
+
 gboolean backup_list_rows(BackupStore *store, const BackupListing *listing, json_t *rows,
                           GError **error)
 {
-    if (!store->ops->list_brief || !listing->brief)
-        return list_backups_by_group(store, listing, rows, error);
-    g_autoptr(GPtrArray) all = backup_list_without_details(store, error);
-    add_backup_rows(listing, all, rows);
-    return all != NULL;
+    Readability readability = {0};
+    const gboolean listed = list_rows(store, listing, rows, &readability, error);
+    g_autofree char *refusal = readability.refusal;
+    if (!listed)
+        return FALSE;
+
+    if (refusal && !readability.has_read)
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "cannot read the backups in %s: %s",
+                         store->label, refusal);
+    return TRUE;
 }

@@ -55,9 +55,9 @@ struct LiveDisk {
 static gboolean handle_unreadable_chunk(const LiveDiskSetup *setup, guint position,
                                         GError **failure, GError **error)
 {
-    /* Zeros that the VM has read are final, and an I/O error may be the whole store's. */
+    /* Zeros that the VM has read are final, and the whole store may be missing. */
     const WireErrorCode code = wire_error_code(*failure);
-    if (code != WIRE_ERROR_PARSE && code != WIRE_ERROR_NOT_FOUND)
+    if (!backup_error_is_damage(*failure))
         return wire_pass(error, failure);
     if (code == WIRE_ERROR_NOT_FOUND && !setup->check_store(setup->user, error))
         return FALSE;

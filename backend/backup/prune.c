@@ -12,9 +12,9 @@ static const char *find_prune_exemption_reason(const Backup *backup)
         return "protected";
     if (backup->future)
         return "future";
-    if (g_strcmp0(backup_manifest_get_verify_state(backup->manifest), "failed") == 0)
-        return "damaged";
-    return backup->manifest ? NULL : backup->problem ? "damaged" : "unfinished";
+    if (!backup->manifest || backup_is_damaged(backup))
+        return backup_get_state_name(backup);
+    return NULL;
 }
 
 guint prune_count_most_kept(const PruneKeep *keep)

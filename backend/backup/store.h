@@ -13,8 +13,9 @@
  *   - A store keeps and returns blobs. It decrypts them only to check them.
  *   - Group and backup names have been validated by name.h before a store sees them.
  *
- * An unreachable store fails with WIRE_ERROR_UNAVAILABLE or WIRE_ERROR_TIMEOUT, which is never
- * treated as damage. Every operation blocks. The chunk operations of one session may be called
+ * A read fails with WIRE_ERROR_NOT_FOUND or WIRE_ERROR_PARSE only for a missing or corrupt
+ * object. No other error is damage. An unreachable store fails with WIRE_ERROR_UNAVAILABLE or
+ * WIRE_ERROR_TIMEOUT. Every operation blocks. The chunk operations of one session may be called
  * by several threads at once. Code outside the stores uses backup.h, and gc() and verify()
  * from here. */
 #pragma once
@@ -35,6 +36,7 @@ typedef struct {
     /* Set by the code that opens the store; backup_store_close() frees them. */
     GPtrArray *keys;      /* of BackupKey: the decryption keys; may be NULL */
     const BackupKey *key; /* the one of `keys` that encrypts new backups; NULL: unencrypted */
+    char *storage;        /* the name of its storage; may be NULL */
 } BackupStore;
 
 typedef struct {
@@ -48,12 +50,13 @@ typedef struct {
     char *name;       /* vm/100/2026-12-17T20:00:00Z */
     char *group;      /* vm/100 */
     gint64 time;      /* seconds since 1970 */
-    json_t *manifest; /* has keys "files", "unprotected"; NULL: backup unfinished or damaged */
-    char *problem;    /* why the backup is damaged; may be NULL */
+    json_t *manifest; /* has keys "files", "unprotected"; NULL: unfinished, or see problem */
+    char *problem;    /* why the backup is damaged or unreadable; may be NULL */
     gboolean is_protected;
     gint64 locked_until; /* nobody can delete it before then; 0: it is not locked (any more) */
     gboolean future;     /* dated in the future: some node's clock was wrong */
     gboolean abandoned;  /* will never be finished, yet garbage collection leaves it */
+    gboolean unreadable; /* the problem is the store's failure to read the manifest */
 } Backup;
 
 /* A chunk to store. Its blob is made only if the store needs it: see backup_chunk_to_blob(). */
@@ -88,8 +91,9 @@ typedef struct {
     guint damaged_chunks;
     guint unreadable_chunks;        /* chunks with I/O errors */
     guint backups, damaged_backups; /* backups checked; of these, damaged ones */
-    guint locked;  /* encrypted backups of which only the checksums were checked */
-    guint skipped; /* backups that the server did not verify */
+    guint locked;             /* encrypted backups of which only the checksums were checked */
+    guint skipped;            /* backups that the server did not verify */
+    guint unreadable_backups; /* that the store failed to read; they are not marked */
 } VerifyStats;
 
 typedef struct BackupStoreOps {
@@ -189,6 +193,8 @@ gboolean backup_store_check_chunk_size(const BackupStore *store, const BackupInd
 /* Creates a Backup from its manifest blob, which may be damaged, or is NULL for an unfinished
  * backup. */
 Backup *backup_new(const char *group, gint64 time, GBytes *manifest);
+/* Records why the backup's manifest could not be read. */
+void backup_set_problem(Backup *backup, const GError *failure);
 void backup_free(Backup *backup);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(Backup, backup_free)
 

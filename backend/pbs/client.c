@@ -149,7 +149,15 @@ static Refusal classify_pbs_error(guint status, const char *text)
          ": check on the server that the datastore's disk is mounted"},
         {400, "maintenance mode|is being (unmounted|deleted)", WIRE_ERROR_UNAVAILABLE,
          ": try again when the datastore's maintenance has ended"},
-        {400, "No such file|does not exist", WIRE_ERROR_NOT_FOUND, ""},
+        {400,
+         "No such file|does not exist|cannot find chunk with|could not fetch object with key",
+         WIRE_ERROR_NOT_FOUND, ""},
+        {400, "open (fixed|dynamic) index .* - (index too small|invalid index size|got )",
+         WIRE_ERROR_PARSE, ""},
+        {400, "(reading file|open file|File open|open (fixed|dynamic) index).*os error",
+         WIRE_ERROR_FAILED,
+         ": check that file's owner, permissions and disk on the server, before a verification "
+         "there takes it for damaged"},
         {400, "remove protected", WIRE_ERROR_STATE, ""},
         {400, " lock|while (destroying|reading|updating the protection status of) snapshot",
          WIRE_ERROR_BUSY,
@@ -196,6 +204,8 @@ static gboolean check_http_status(const PbsResponse *response, guint expected, G
 
     wire_error_set(error, refusal.code, "%s (HTTP %u)%s", *text ? text : "request refused",
                    response->status, refusal.remedy);
+    if (error && refusal.code == WIRE_ERROR_PARSE) /* the code that clients know for it */
+        wire_error_set_reported_code(*error, WIRE_ERROR_FAILED);
     if (error && compat_emulates_gantry_0_2(COMPAT_ERROR_CODES))
         report_code_of_0_2(*error, &refusal, text);
     return FALSE;

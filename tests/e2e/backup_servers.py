@@ -13,7 +13,7 @@ PROGRAMS = os.environ.get("PBS_BIN")
 TOOLS, SERVER = "/opt/gantry/src/tests/lib", "/srv/local/server"
 STORE = f"{SERVER}/store"
 SECRETS = {"node@pbs!all": "s3cret/all", "node@pbs!append": "s3cret-append", "node@pbs!audit": "s3cret-audit",
-           "node@pbs": "pass word"}
+           "node@pbs!read": "s3cret-read", "node@pbs": "pass word"}
 MANIFEST = f"""import sys
 sys.path[0] = "{TOOLS}"
 from datastore import read, unwrap
@@ -25,6 +25,10 @@ link.request("GET", sys.argv[2], headers={"Authorization": "PBSAPIToken node@pbs
                                           "Connection": "upgrade", "Upgrade": sys.argv[3]})
 print(link.sock.recv(12).split()[1].decode(), flush=True)
 sys.stdin.read()"""
+POST = """import http.client, ssl, sys
+link = http.client.HTTPSConnection(sys.argv[1], 8007, context=ssl._create_unverified_context())
+link.request("POST", sys.argv[2], headers={"Authorization": "PBSAPIToken node@pbs!all:s3cret/all"})
+sys.exit(link.getresponse().status != 200)"""
 
 
 class Server:
@@ -80,6 +84,11 @@ class Server:
             self.client("change-owner", group, owner)
         else:
             self.sh('echo "$2" >$1/owner', group, owner)
+
+    def prune(self, group, last):
+        """By the server's own rules, as its prune job does."""
+        query = "backup-type={}&backup-id={}&keep-last={}".format(*group.split("/"), last)
+        self.lab.run("python3", "-c", POST, self.address, f"/api2/json/admin/datastore/store/prune?{query}")
 
     @contextlib.contextmanager
     def session(self, kind, group, time):

@@ -8,7 +8,8 @@ It has one datastore, "store", in DIRECTORY/store and in the real layout, and th
 line of DIRECTORY/requests. DIRECTORY/fault makes it misbehave: "WHAT WORD..." does WHAT to each request whose path has
 a WORD. WHAT is hang, cut, drip (a byte now and then), endless (an answer without end), flip (one bit of the answer) or
 garbage. If DIRECTORY/verify-new exists, it verifies each new backup. Its certificate is for ADDRESS, and signed by
-DIRECTORY/authority.pem. DIRECTORY/pid has its process ID.
+DIRECTORY/authority.pem. DIRECTORY/pid has its process ID. Like the real one, which is not root, it cannot read a file
+that another user than the datastore's keeps private.
 """
 import calendar
 import collections
@@ -23,6 +24,7 @@ import re
 import shutil
 import socket
 import ssl
+import stat
 import struct
 import sys
 import threading
@@ -45,6 +47,7 @@ ADMIN = {"audit", "backup", "modify", "prune", "read", "verify"}
 TOKENS = {"node@pbs!all": ("s3cret/all", ADMIN),
           "node@pbs!append": ("s3cret-append", {"backup"}),
           "node@pbs!audit": ("s3cret-audit", {"audit", "backup", "prune"}),
+          "node@pbs!read": ("s3cret-read", {"audit", "read", "verify"}),
           "node@pbs": ("pass word", ADMIN)}
 TICKET = "PBS:node@pbs:6A000000::a+b/c=="
 MANIFEST, UNIT = "index.json.blob", 4 << 20
@@ -131,11 +134,14 @@ def time_of(snapshot):
     return calendar.timegm(time.strptime(os.path.basename(snapshot), "%Y-%m-%dT%H:%M:%SZ"))
 
 
-def load(*path):
-    try:
-        return read(*path)
-    except FileNotFoundError:
-        raise Refusal(f"unable to open {os.path.join(*path)} - No such file or directory (os error 2)") from None
+def load(*parts):
+    path = os.path.join(*parts)
+    failed = f'reading file "{path}" failed: '
+    need(os.path.exists(path), failed + "No such file or directory (os error 2)")
+    status = os.stat(path)
+    need(status.st_uid == os.stat(disk.path).st_uid or status.st_mode & stat.S_IROTH,
+         failed + "Permission denied (os error 13)")
+    return read(path)
 
 
 def manifest_of(snapshot):
@@ -168,11 +174,12 @@ def is_sound(snapshot):
         for _, size, digest in set((0, size, digest) for _, size, digest in index.chunks):
             path = f"{disk.path}/.chunks/{digest.hex()[:4]}/{digest.hex()}"
             try:
-                need(is_encrypted(load(path)) == encrypted, "chunk CryptMode does not match index CryptMode")
                 check_chunk(load(path), digest.hex(), size)
-            except Damaged:
-                os.rename(path, f"{path}.0.bad")
+            except (Refusal, Damaged):  # also one that it merely cannot read
+                with contextlib.suppress(FileNotFoundError):
+                    os.rename(path, f"{path}.0.bad")
                 raise
+            need(is_encrypted(load(path)) == encrypted, "chunk CryptMode does not match index CryptMode")
 
 
 def verify_state(snapshot):
@@ -269,7 +276,16 @@ class Api:
         if locks[group := os.path.dirname(path)] == 0 and not glob.glob(f"{group}/*Z"):
             shutil.rmtree(group)
 
+    def prune(self, keep_last, **group):
+        """A group counts as one guest, whoever wrote its backups. Those that are protected or being read stay."""
+        need("prune" in self.privileges, "permission check failed", 403)
+        rows = [row for row in self.snapshots(**group) if "size" in row and not row["protected"]]
+        for backup_time in sorted(row["backup-time"] for row in rows)[:-keep_last]:
+            with contextlib.suppress(Refusal):
+                self.forget(backup_time=backup_time, **group)
+
     def protect(self, protected, **snapshot):
+        need(self.privileges & {"modify", "backup"}, "permission check failed", 403)
         path = self.may(snapshot_path(**snapshot), "modify")
         need(os.path.isdir(path), f"snapshot {path} does not exist!")
         unlock(lock(path, True, "while updating the protection status of snapshot {}"))
@@ -329,6 +345,7 @@ class Api:
                   "GET groups": (self.groups, SPACE),
                   "GET snapshots": (self.snapshots, GROUP if "backup-id" in query else SPACE),
                   "DELETE snapshots": (self.forget, SNAPSHOT),
+                  "POST prune": (self.prune, {**GROUP, "keep-last": range(1, 1 << 63)}),
                   "GET download": (self.download, {**SNAPSHOT, "file-name": SAFE}),
                   "PUT protected": (self.protect, {**SNAPSHOT, "protected": bool}),
                   "PUT notes": (self.notes, {**SNAPSHOT, "notes": ".*"}),
@@ -356,6 +373,10 @@ class Reader:
         need(os.path.exists(f"{self.path}/{file_name}"), f"open file {file_name} failed - not found", 404)
         data = load(self.path, file_name)
         if not file_name.endswith(".blob"):
+            kind = "fixed" if file_name.endswith(".fidx") else "dynamic"
+            failed = f'Unable to open {kind} index "{self.path}/{file_name}" - '
+            need(len(data) >= 4096, failed + f"index too small ({len(data)})")
+            need(data[:8] in (FIXED, DYNAMIC), failed + "got unknown magic number")
             self.allowed |= {digest.hex() for _, _, digest in Index(data).chunks}
         return data
 

@@ -43,14 +43,16 @@ grant() { manager acl update /datastore "$2" --auth-id "$1"; }
 configure() {
     manager datastore create store "$top/store"
     manager user create node@pbs --password 'pass word'
-    for token in all append audit; do manager user generate-token node@pbs $token; done
+    for token in all append audit read; do manager user generate-token node@pbs $token; done
     grant node@pbs DatastoreAdmin
     grant 'node@pbs!all' DatastoreAdmin
     grant 'node@pbs!append' DatastoreBackup
     grant 'node@pbs!audit' DatastorePowerUser
     grant 'node@pbs!audit' DatastoreAudit
-    printf '{"node@pbs!all": "%s", "node@pbs!append": "%s", "node@pbs!audit": "%s"}' "$(openssl passwd -5 s3cret/all)" \
-        "$(openssl passwd -5 s3cret-append)" "$(openssl passwd -5 s3cret-audit)" >$config/token.shadow
+    grant 'node@pbs!read' DatastoreReader
+    printf '{"node@pbs!all": "%s", "node@pbs!append": "%s", "node@pbs!audit": "%s", "node@pbs!read": "%s"}' \
+        "$(openssl passwd -5 s3cret/all)" "$(openssl passwd -5 s3cret-append)" "$(openssl passwd -5 s3cret-audit)" \
+        "$(openssl passwd -5 s3cret-read)" >$config/token.shadow
     ln -s /var/log/proxmox-backup/api/access.log "$top/requests"
     : >"$top/requests"
 }

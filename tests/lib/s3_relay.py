@@ -5,25 +5,34 @@ import contextlib
 import http.client
 import http.server
 import itertools
+import re
 import select
 import socket
 import ssl
 import sys
+import time
+import uuid
 from pathlib import Path
 
 HOST = sys.argv[1]
 TRUST = ssl.create_default_context(cafile="/srv/local/s3/public.crt")
 TURNS = itertools.cycle(["slow-down", "", "", "cut", "", "", "lost-reply", "", "", "half", "", ""])
-# The fault: a part of the requests that it hits, and the answer to them.
+# The fault: a pattern of the requests that it hits, and the answer to them.
 REFUSALS = {
     "slow-down": ("", 503, "<Error><Code>SlowDown</Code></Error>"),
     "no-chunks": ("/chunks/", 503, "<Error><Code>SlowDown</Code></Error>"),
     "bare-404": ("/chunks/", 404, "<html>not found</html>"),
     "no-versions": ("versions=", 501, "<Error><Code>NotImplemented</Code></Error>"),
+    "capped": (r"GET [^?]*/(backups|chunks)/", 403, "<Error><Code>AccessDenied</Code></Error>"),
+    "capped-chunks": (r"GET [^?]*/chunks/", 403, "<Error><Code>AccessDenied</Code></Error>"),
     "no-list": ("prefix=backups", 200, "<html>welcome</html>"),
     "read-only": ("PUT ", 403, "<Error><Code>AccessDenied</Code></Error>"),
     "region": ("", 400, "<Error><Code>AuthorizationHeaderMalformed</Code><Region>eu-west-3</Region></Error>"),
 }
+
+
+def read_fault():
+    return Path("/run/s3-fault").read_text().strip()
 
 
 class Relay(http.server.BaseHTTPRequestHandler):
@@ -42,18 +51,23 @@ class Relay(http.server.BaseHTTPRequestHandler):
 
     def relay(self):
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
-        fault = Path("/run/s3-fault").read_text().strip()
+        fault = read_fault()
+        while read_fault() == "stall-index" and re.match("PUT .*idx ", self.requestline):
+            Path("/run/s3-stalled").touch()
+            time.sleep(0.1)
         if fault == "flaky":
             fault = next(TURNS)
         if fault == "cut":
             return
-        if fault in REFUSALS and REFUSALS[fault][0] in self.requestline:
+        if fault in REFUSALS and re.search(REFUSALS[fault][0], self.requestline):
             self.answer(REFUSALS[fault][1], [], REFUSALS[fault][2].encode())
             return
 
         with contextlib.closing(http.client.HTTPSConnection(HOST, context=TRUST)) as server:
             server.request(self.command, self.path, body, dict(self.headers))
             reply = server.getresponse()
+            if fault == "no-versions" and self.command == "PUT":  # as Garage does
+                reply.headers["x-amz-version-id"] = uuid.uuid4().hex
             if fault != "lost-reply":
                 self.answer(reply.status, reply.getheaders(), reply.read(), 0.5 if fault == "half" else 1)
 

@@ -119,10 +119,10 @@ static Backup *read_backup(const BackupStore *store, const char *group, gint64 t
 
     g_autoptr(Backup) backup = backup_new(group, time, manifest);
     if (failure && wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
-        backup->problem = g_strdup(failure->message);
+        backup_set_problem(backup, failure);
     backup->is_protected = directory >= 0 && is_protected(directory);
 
-    if (!failure || backup_error_is_damage(failure))
+    if (!failure || !backup_error_is_outage(failure))
         return g_steal_pointer(&backup);
     return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE, "backup %s in %s: %s", name,
                           store->label, failure->message);

@@ -6,8 +6,8 @@
  *
  * Only data that was read can prove damage. A chunk that cannot be read (EIO: a bad sector, a
  * btrfs or ZFS checksum error, or a loose cable) stays in place; its backups count as damaged
- * until a later run can read it. Any other error says nothing about the file, and aborts the
- * run.
+ * until a later run can read it, or new backups would go on referring to it. Any other error
+ * says nothing about the file, and marks nothing.
  *
  * A chunk does not record its key, so an encrypted chunk is tried with every key. If none fits
  * but its checksum is correct, the chunk is remembered: it is damaged only if it is referenced
@@ -137,7 +137,7 @@ static gboolean verify_chunk(VerifyState *verify, const char *name, GError **err
         quarantine_chunk(verify, name);
         return TRUE;
     }
-    if (!backup_error_is_damage(failure))
+    if (wire_error_code(failure) != WIRE_ERROR_STORAGE)
         return wire_pass(error, &failure);
 
     verify->stats.unreadable_chunks++;
@@ -279,12 +279,26 @@ static gboolean find_damaged_files(VerifyState *verify, const char *name, GPtrAr
     return TRUE;
 }
 
+/* One bad sector must not keep the other backups from being verified. */
+static gboolean skip_unread_backup(VerifyState *verify, const char *name, GError **failure,
+                                   GError **error)
+{
+    if (wire_error_code(*failure) == WIRE_ERROR_NOT_FOUND)
+        return TRUE; /* unfinished, or deleted meanwhile */
+    if (wire_error_code(*failure) != WIRE_ERROR_STORAGE)
+        return wire_pass(error, failure);
+
+    verify->stats.unreadable_backups++;
+    job_log(verify->job, "backup %s can't be read: %s", name, (*failure)->message);
+    return TRUE;
+}
+
 static gboolean verify_backup(VerifyState *verify, const Backup *backup, GError **error)
 {
     g_autoptr(GPtrArray) damage = g_ptr_array_new_with_free_func(g_free);
     g_autoptr(GError) failure = NULL;
     if (!find_damaged_files(verify, backup->name, damage, &failure))
-        return wire_error_code(failure) == WIRE_ERROR_NOT_FOUND || wire_pass(error, &failure);
+        return skip_unread_backup(verify, backup->name, &failure, error);
 
     if (backup->manifest &&
         !datastore_set_manifest_field(
@@ -364,8 +378,8 @@ static gboolean mark_other_backups(VerifyState *verify, GError **error)
         g_autoptr(GError) failure = NULL;
         if (mark_if_damaged(verify, backup->name, &failure))
             continue;
-        if (wire_error_code(failure) != WIRE_ERROR_NOT_FOUND) /* not deleted meanwhile */
-            return wire_pass(error, &failure);
+        if (!skip_unread_backup(verify, backup->name, &failure, error))
+            return FALSE;
     }
     return TRUE;
 }

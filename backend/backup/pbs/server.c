@@ -205,23 +205,24 @@ static gboolean is_finished(const json_t *row)
 static Backup *read_backup(BackupStore *store, const char *group, gint64 time, json_t *row,
                            gboolean brief, GError **error)
 {
+    /* A row without a size does not tell whether the manifest is corrupt or unreadable. */
+    const ListedBackup listed = listed_backup(row);
+    const gboolean row_suffices = brief && listed.given.size;
     g_autoptr(GError) failure = NULL;
     g_autoptr(GBytes) blob = NULL;
-    if (is_finished(row) && !brief)
+    if (is_finished(row) && !row_suffices)
         blob = read_manifest(store, group, time, row, &failure);
     const WireErrorCode code = failure ? wire_error_code(failure) : WIRE_ERROR_NOT_FOUND;
     if (code != WIRE_ERROR_NOT_FOUND && code != WIRE_ERROR_NOT_ALLOWED &&
         code != WIRE_ERROR_FAILED)
         return wire_pass_null(error, &failure);
 
-    const ListedBackup listed = listed_backup(row);
-    const gboolean from_row = code == WIRE_ERROR_NOT_ALLOWED || (brief && is_finished(row));
+    const gboolean from_row =
+        code == WIRE_ERROR_NOT_ALLOWED || (row_suffices && is_finished(row));
     Backup *backup = backup_new(group, time, blob);
     backup->is_protected = listed.protected;
-    if (code == WIRE_ERROR_FAILED)
-        backup->problem = g_strdup(failure->message);
-    else if (from_row && !listed.given.size)
-        backup->problem = g_strdup("the server cannot read its manifest");
+    if (code == WIRE_ERROR_FAILED || (code == WIRE_ERROR_NOT_ALLOWED && !listed.given.size))
+        backup_set_problem(backup, failure);
     else if (from_row)
         backup->manifest =
             json_pack("{s:O,s:{s:O*,s:O*,s:O*}}", "files", backup_manifest(row).files,

@@ -3,6 +3,7 @@
  * The server accepts a chunk only for an open index, but then lets every index of the session
  * reference it. Chunks are uploaded for the index that begin_index() named. A backup must have
  * no file outside its manifest: the server would count it as unencrypted. */
+#include "backend/backup/backup.h"
 #include "backend/backup/blob.h"
 #include "backend/backup/name.h"
 #include "backend/backup/pbs/server_private.h"
@@ -118,7 +119,7 @@ static gboolean download_file_of_previous_backup(const Session *session, const c
                          .max = max},
         &failure);
     if (*content || wire_error_code(failure) == WIRE_ERROR_FAILED ||
-        wire_error_code(failure) == WIRE_ERROR_NOT_FOUND)
+        backup_error_is_damage(failure))
         return TRUE;
     return wire_pass(error, &failure);
 }
@@ -194,7 +195,7 @@ static void explain_backup_session_refusal(BackupStore *store, const char *name,
         (void)store->ops->list(store, group, present, NULL);
 
     PTR_EACH (const Backup, backup, present) {
-        if (backup->problem)
+        if (backup->problem && !backup->unreadable)
             g_prefix_error(failure,
                            "%s accepts no backup after the damaged %s, so delete that one with "
                            "'gantry backup rm': ",
@@ -258,17 +259,42 @@ static GBytes *read_spooled_chunk(Session *session, const ChunkDigest *digest, G
     return g_bytes_new_take(g_steal_pointer(&blob), spooled->length);
 }
 
+/* A server that has lost its datastore's mount finds no chunk either. */
+static gboolean check_backup_is_present(BackupSession *session, GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    g_autoptr(GBytes) manifest =
+        pbs_store_get_file(session, BACKUP_MANIFEST, blob_max_size(BACKUP_FILE_MAX), &failure);
+    if (manifest)
+        return TRUE;
+    if (!backup_error_is_damage(failure))
+        return wire_pass(error, &failure);
+
+    return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                     "the backup %s has disappeared while it was read: check on the server "
+                     "that the datastore's disk is mounted",
+                     session->name);
+}
+
 GBytes *pbs_store_get_chunk(BackupSession *base, const ChunkDigest *digest, GError **error)
 {
     Session *session = (Session *)base;
     if (session->writes)
         return read_spooled_chunk(session, digest, error);
-    return send_pbs_session_request(
+
+    g_autoptr(GError) failure = NULL;
+    GBytes *blob = send_pbs_session_request(
         session,
         (PbsSessionCall){"GET", "/chunk",
                          json_pack("{s:o}", "digest", chunk_digest_to_json(digest)),
                          .max = blob_max_size(CHUNK_MAX)},
-        error);
+        &failure);
+    if (blob)
+        return blob;
+
+    if (backup_error_is_damage(failure) && !check_backup_is_present(base, error))
+        return NULL;
+    return wire_pass_null(error, &failure);
 }
 
 /* ---- indexes ---- */

@@ -158,8 +158,13 @@ gboolean pbs_store_verify(BackupStore *store, const char *node, const Job *job,
             continue;
         }
 
-        const char *state = backup_manifest_get_verify_state(backup->manifest);
-        const gboolean hurt = backup->problem || g_strcmp0(state, "failed") == 0;
+        if (backup->unreadable) {
+            job_log(job, "backup %s can't be read: %s", backup->name, backup->problem);
+            found.unreadable_backups++;
+            continue;
+        }
+
+        const gboolean hurt = backup_is_damaged(backup);
         /* Count only results of this task: earlier ones say nothing about the backup's state
          * today. */
         const gboolean read =

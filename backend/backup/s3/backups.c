@@ -224,7 +224,7 @@ static Backup *describe_unreadable(const BucketFolder *folder, const GError *fai
 {
     g_autofree char *group = g_path_get_dirname(folder->name);
     Backup *backup = backup_new(group, backup_time_parse(strrchr(folder->name, '/') + 1), NULL);
-    backup->problem = g_strdup(failure->message);
+    backup_set_problem(backup, failure);
     return backup;
 }
 

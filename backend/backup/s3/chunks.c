@@ -72,9 +72,10 @@ gboolean bucket_check_chunk(const BackupStore *store, const Job *job, const Chun
         copy->state = judge_blob(store, copy->reply.body, digest);
     else if (wire_error_code(failure) == WIRE_ERROR_NOT_FOUND)
         copy->state = CHUNK_MISSING;
-    else if (wire_error_code(failure) == WIRE_ERROR_PARSE ||
-             (!copy->version && s3_error_is_unreadable(failure)))
+    else if (wire_error_code(failure) == WIRE_ERROR_PARSE)
         copy->state = CHUNK_DAMAGED;
+    else if (!copy->version && s3_error_is_unreadable(failure))
+        copy->state = CHUNK_REFUSED;
     else
         return wire_pass(error, &failure);
     return TRUE;

@@ -162,7 +162,7 @@ static gboolean verify_backup(Verification *verify, const char *name, GError **e
     const gboolean is_sound = verify_files(verify, name, &damage);
     if (!is_sound && s3_error_is_unreadable(damage)) {
         job_log(verify->context.job, "backup %s can't be read: %s", name, damage->message);
-        verify->stats.damaged_backups++; /* but it gets no mark */
+        verify->stats.unreadable_backups++;
         return TRUE;
     }
     if (!is_sound && !backup_error_is_damage(damage))
