@@ -1,10 +1,12 @@
 /* Methods for backup encryption keys (agent/storage/encryption.h). Anything that needs the
  * node's key (file I/O) or a passphrase (slow) runs in a worker. */
+#include "agent/backup/storage.h"
 #include "agent/cluster/nodes.h"
 #include "agent/rpc/audit.h"
 #include "agent/rpc/handlers.h"
 #include "agent/storage/catalog.h"
 #include "agent/storage/encryption.h"
+#include "agent/storage/holds.h"
 #include "agent/store/document.h"
 #include "backend/wire/params/backup.h"
 #include "backend/wire/remedy.h"
@@ -13,7 +15,7 @@
 
 #define NO_KEY "none"
 
-enum { DEADLINE = 60000 /* ms */ };
+enum { DEADLINE = 60000, SEARCH_DEADLINE = 20000 /* ms */ };
 
 /* ---- key documents ---- */
 
@@ -237,7 +239,10 @@ static void on_key_sealed(gpointer result, const GError *error, gpointer user)
 }
 static const WorkerDone key_sealed = on_key_sealed;
 
-/* ---- choosing a storage's key ---- */
+/* ---- removing a key ---- */
+
+/* The key's document, attached to the request until the removal is committed. */
+#define REMOVED_KEY "removed-key"
 
 static StoreTransaction *build_key_removal_transaction(const Store *store, gpointer user,
                                                        GError **error)
@@ -259,16 +264,94 @@ static StoreTransaction *build_key_removal_transaction(const Store *store, gpoin
             "storage %s encrypts with the key %s: first choose another, or "
             "run 'gantry backup encrypt %s " NO_KEY "'",
             storage, request->object, storage);
+    if (!restore_holds_check_key_removal(store, request->object,
+                                         encryption_key(document).fingerprint, error))
+        return NULL;
 
+    g_dataset_set_data_full(request, REMOVED_KEY, json_deep_copy(document), wire_json_free);
     return document_replace(store, path, NULL);
+}
+
+#define KEY_SEARCH(X) X(JSON, catalog) X(JSON, key)
+WIRE_STRUCT(KeySearch, key_search, KEY_SEARCH)
+
+static json_t *name_backup_if_it_needs_key(const Backup *backup, gconstpointer fingerprint)
+{
+    if (!backup_is_encrypted(backup->manifest))
+        return NULL;
+    if (g_strcmp0(backup_signing_key_fingerprint(backup->manifest), fingerprint) != 0)
+        return NULL;
+    return json_string(backup->name);
+}
+
+/* Returns a warning for each of this node's storages that has, or may have, such backups. */
+static gpointer find_backups_that_need_key(gpointer data, GError **error)
+{
+    const KeySearch search = key_search(data);
+    const EncryptionKey key = encryption_key(search.key);
+    const BackupListing listing = {
+        .row = name_backup_if_it_needs_key, .user = key.fingerprint, .brief = TRUE};
+    json_t *warnings = json_array();
+
+    JSON_MEMBERS (storage, document, search.catalog) {
+        g_autoptr(json_t) names = json_array();
+        g_autoptr(GError) failure = NULL;
+        (void)backup_storage_list_backups(search.catalog, storage, &listing, names, &failure);
+
+        if (json_array_size(names) > 0)
+            wire_array_add_printf(
+                warnings,
+                "storage %s has backups that need the key %s (%zu, such as %s): keep its key "
+                "file, which 'gantry backup key-import' adds again",
+                storage, key.name, json_array_size(names),
+                json_string_value(json_array_get(names, 0)));
+        else if (failure && wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
+            wire_array_add_printf(
+                warnings,
+                "storage %s may have backups that need the key %s, so keep its key file: %s",
+                storage, key.name, failure->message);
+    }
+    return warnings;
+}
+
+static void on_backups_searched(gpointer result, const GError *error, gpointer user)
+{
+    Request *request = user;
+    g_autoptr(json_t) warnings = result ? result : json_array();
+    if (error)
+        wire_array_add_printf(warnings,
+                              "backups may still need the key %s, so keep its key file: %s",
+                              request->object, error->message);
+
+    json_t *answer = json_object();
+    if (json_array_size(warnings) > 0)
+        json_object_set(answer, "warnings", warnings);
+    request_reply_with_result(request, answer);
+}
+
+static void on_key_removed(guint64 revision, const GError *error, gpointer user)
+{
+    Request *request = user;
+    g_autoptr(json_t) key = g_dataset_remove_no_notify(request, REMOVED_KEY);
+    if (error) {
+        request_answer_on_store_commit(revision, error, request);
+        return;
+    }
+
+    g_autoptr(json_t) catalog = storage_catalog_build(request->agent);
+    worker_submit_json_in_out(request->agent->workers, "the backups of a key", SEARCH_DEADLINE,
+                              find_backups_that_need_key,
+                              key_search_json(&(KeySearch){.catalog = catalog, .key = key}),
+                              on_backups_searched, request);
 }
 
 static void serve_backup_key_remove(Request *request)
 {
     request->object = g_strdup(backup_key_remove_params(request->params).name);
-    audit_and_commit_document_change(request, build_key_removal_transaction,
-                                     request_answer_on_store_commit);
+    audit_and_commit_document_change(request, build_key_removal_transaction, on_key_removed);
 }
+
+/* ---- choosing a storage's key ---- */
 
 /* Checks that the storage can be encrypted. An older node would write unencrypted backups. */
 static gboolean check_can_encrypt(const Agent *agent, const char *storage, GError **error)

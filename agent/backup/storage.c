@@ -303,6 +303,7 @@ static BackupStore *open_backup_store(const json_t *storages, const char *storag
     if (!store)
         return NULL;
 
+    store->storage = g_strdup(active.config.name);
     if (!create)
         (void)load_encryption_keys(store, &active, NULL);
     else if (!load_encryption_keys(store, &active, error))

@@ -19,7 +19,7 @@ gboolean storage_catalog_is_enabled_on_node(const json_t *document, const char *
     return nodes.count == 0 || wire_strings_contain(nodes, name);
 }
 
-json_t *storage_catalog_read_for_this_node(const Agent *agent)
+json_t *storage_catalog_read_configured(const Agent *agent)
 {
     json_t *catalog = json_object();
     for (guint i = 0; i < agent->config->storage_count; i++) {
@@ -28,7 +28,12 @@ json_t *storage_catalog_read_for_this_node(const Agent *agent)
                             json_pack("{s:s,s:{s:o}}", "kind", "dir", "parameters", "path",
                                       wire_json_string_new(storage->path)));
     }
+    return catalog;
+}
 
+json_t *storage_catalog_read_for_this_node(const Agent *agent)
+{
+    json_t *catalog = storage_catalog_read_configured(agent);
     g_autoptr(json_t) stored = document_read_all_in_folder(agent->store, STORAGE_CATALOG_PATH);
     JSON_MEMBERS (name, document, stored)
         if (storage_catalog_is_enabled_on_node(document, agent->node))

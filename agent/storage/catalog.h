@@ -20,6 +20,8 @@
 gboolean storage_catalog_is_enabled_on_node(const json_t *document, const char *name);
 /* Returns this node's storages as a new object, name -> document. */
 json_t *storage_catalog_read_for_this_node(const Agent *agent);
+/* Like storage_catalog_read_for_this_node(), with only the storages in gantryd.yaml. */
+json_t *storage_catalog_read_configured(const Agent *agent);
 /* Like storage_catalog_read_for_this_node(), with the storages of other nodes too. */
 json_t *storage_catalog_read_for_cluster(const Agent *agent);
 /* Returns the path of a storage's document. The caller frees it. */

@@ -2,6 +2,7 @@
 #include "agent/store/paths.h"
 
 #include "agent/storage/catalog.h"
+#include "agent/storage/holds.h"
 #include "agent/store/document.h"
 #include "agent/store/guest_record.h"
 #include "backend/base/error.h"
@@ -170,6 +171,9 @@ gboolean storage_change_check_safe(const Store *store, const char *name, const j
     if (!check_base_lun_is_not_guest_disk(store, new, error) ||
         !check_volume_group(store, name, new, error))
         return FALSE;
+    if (!restore_holds_check_storage_change(store, name, new, error))
+        return FALSE;
+
     g_autofree char *users =
         old ? storage_change_list_affected_guests(store, name, old, new) : NULL;
     return !users ||
@@ -189,5 +193,5 @@ gboolean storage_change_check_removal(const Store *store, const char *name, GErr
             return wire_fail(error, WIRE_ERROR_BUSY,
                              "storage %s uses a LUN of %s: remove that storage first",
                              other_name, name);
-    return TRUE;
+    return restore_holds_check_storage_change(store, name, NULL, error);
 }

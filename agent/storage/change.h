@@ -10,10 +10,12 @@
  *  - it would share a volume group with another storage, and either is of kind lvm
  *  - a guest would lose a volume, because the storage's location differs from that in old or it
  *    leaves the guest's node. old may be NULL
+ *  - an unfinished restore would lose its backup (holds.h), whatever old is
  * Reads the definitions in the store; does not block. */
 gboolean storage_change_check_safe(const Store *store, const char *name, const json_t *old,
                                    const json_t *new, GError **error);
-/* Fails with WIRE_ERROR_BUSY if another storage is on one of this storage's LUNs. */
+/* Fails with WIRE_ERROR_BUSY if another storage is on one of this storage's LUNs, or an
+ * unfinished restore reads from it. */
 gboolean storage_change_check_removal(const Store *store, const char *name, GError **error);
 /* Returns the names of the guests that would lose a volume, or NULL. new is NULL for a removal.
  * The caller frees it. */

@@ -1,5 +1,7 @@
 #include "agent/backup/live/monitor.h"
 
+#include "agent/backup/live/holds.h"
+#include "agent/backup/live/protection.h"
 #include "agent/core/alarms.h"
 #include "agent/core/inventory.h"
 #include "agent/guest/inventory/guests.h"
@@ -69,27 +71,32 @@ static const char *advise(const TaskInfo *task)
     return "It continues by itself once that is mended";
 }
 
-static void update_alarm(const Guest *guest, const TaskInfo *task)
+static void update_alarm(const Guest *guest, const TaskInfo *task, const json_t *record)
 {
     g_autofree char *key = format_alarm_key(guest->id);
     if (!task || task->state == TASK_DONE)
         return;
+
+    g_autofree char *risk = live_restore_describe_missing_protection(record);
+    g_autofree char *addition = risk ? g_strconcat(". The backup ", risk, NULL) : g_strdup("");
 
     /* A new attempt ends the error only when it has got to the data. */
     if (!task_info_has_ended(task)) {
         if (task->progress >= 0 || !alarms_get_news_time(monitor.agent->alarms, key))
             alarms_raise(monitor.agent->alarms, EVENT_WARNING, key, guest->id,
                          "%s is being restored live: until that ends, it needs its backup, and "
-                         "can't be changed, backed up or migrated",
-                         guest->summary->name);
+                         "can't be changed, backed up or migrated%s",
+                         guest->summary->name, addition);
         return;
     }
 
     g_autoptr(json_t) remedy =
         REMEDY(LIVE_RESTORE_METHOD, "guest", guest->id, "node", monitor.agent->node);
-    g_autofree char *text = g_strdup_printf(
-        "the live restore of %s is interrupted, so the VM pauses, and keeps its writes: %s. %s",
-        guest->summary->name, task->error ? task->error : "its task has ended", advise(task));
+    g_autofree char *text =
+        g_strdup_printf("the live restore of %s is interrupted, so the VM pauses, and keeps "
+                        "its writes: %s. %s%s",
+                        guest->summary->name, task->error ? task->error : "its task has ended",
+                        advise(task), addition);
     const Problem problem = {.key = key,
                              .severity = EVENT_ERROR,
                              .object = guest->id,
@@ -137,12 +144,13 @@ static Watched *watch_restore(const char *id)
     return watched;
 }
 
-static void supervise_restore(const Guest *guest, gboolean storage_is_back)
+static void supervise_restore(const Guest *guest, const json_t *record,
+                              gboolean storage_is_back)
 {
     const TaskInfo *task = live_restore_find_task(monitor.agent, guest->id);
     Watched *watched = watch_restore(guest->id);
     watched->is_listed = TRUE;
-    update_alarm(guest, task);
+    update_alarm(guest, task, record);
 
     if (task && task->progress > watched->progress) {
         watched->progress = task->progress;
@@ -190,27 +198,39 @@ static void forget_ended_restores(void)
 
 static void on_listed(gpointer result, const GError *error, gpointer user)
 {
-    g_autoptr(json_t) natives = result;
+    g_autoptr(json_t) records = result;
     monitor.is_listing = FALSE;
-    if (!natives)
+    if (!records)
         return;
+
+    backup_holds_follow_records(records);
 
     const guint before = monitor.storages;
     monitor.storages = count_available_storages();
-    STRINGS_EACH (native, wire_strings_from_json(natives)) {
+    JSON_MEMBERS (native, record, records) {
         const Guest *guest = guest_table_find_by_uuid_or_path(monitor.agent->guests, native);
         if (guest)
-            supervise_restore(guest, monitor.storages > before);
+            supervise_restore(guest, record, monitor.storages > before);
     }
     forget_ended_restores();
 
-    if (json_array_size(natives) == 0 && !monitor.is_woken)
+    if (json_object_size(records) == 0 && !monitor.is_woken)
         g_clear_handle_id(&monitor.timer, g_source_remove);
 }
 
+/* Returns the records by UUID. An unreadable one is empty: its task reports that. */
 static gpointer list_records(gpointer data, GError **error)
 {
-    return live_record_list(error);
+    g_autoptr(json_t) natives = live_record_list(error);
+    if (!natives)
+        return NULL;
+
+    json_t *records = json_object();
+    STRINGS_EACH (native, wire_strings_from_json(natives)) {
+        json_t *record = live_record_read(native, NULL);
+        json_object_set_new(records, native, record ? record : json_object());
+    }
+    return records;
 }
 
 static gboolean on_tick(gpointer user)
@@ -236,6 +256,7 @@ void live_restore_monitor_start(Agent *agent)
 {
     monitor.agent = agent;
     monitor.restores = g_hash_table_new_full(g_str_hash, g_str_equal, NULL, watched_free);
+    backup_holds_start(agent);
     live_restore_monitor_wake();
 }
 
@@ -243,5 +264,6 @@ void live_restore_monitor_stop(void)
 {
     g_clear_handle_id(&monitor.timer, g_source_remove);
     g_clear_pointer(&monitor.restores, g_hash_table_unref);
+    backup_holds_stop();
     monitor.agent = NULL;
 }

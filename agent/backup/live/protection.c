@@ -56,8 +56,19 @@ static gboolean write_flag(BackupStore *store, const char *name, gboolean on, GE
     }
 }
 
+/* refusal is NULL if the flag is set. */
+static gboolean record_refusal(const TaskRequest *request, json_t *record,
+                               const GError *refusal, GError **error)
+{
+    if (refusal)
+        wire_set_string(record, "unprotected", refusal->message);
+    else
+        (void)json_object_del(record, "unprotected");
+    return live_record_write(request->native, record, error);
+}
+
 gboolean live_restore_protect_backup(const TaskRequest *request, BackupStore *store,
-                                     json_t *record, const Job *job, GError **error)
+                                     json_t *record, GError **error)
 {
     const LiveRecord fields = live_record(record);
     g_autoptr(json_t) natives = live_record_list(error);
@@ -69,7 +80,7 @@ gboolean live_restore_protect_backup(const TaskRequest *request, BackupStore *st
         return FALSE;
     if (is_protected &&
         !is_protected_for_other_vm(natives, request->native, store->label, fields.backup))
-        return TRUE;
+        return record_refusal(request, record, NULL, error);
 
     wire_set_boolean(record, "protects", TRUE);
     wire_set_string(record, "store", store->label);
@@ -77,10 +88,28 @@ gboolean live_restore_protect_backup(const TaskRequest *request, BackupStore *st
         return FALSE;
 
     g_autoptr(GError) failure = NULL;
-    if (!is_protected && !write_flag(store, fields.backup, TRUE, &failure))
-        job_warn(job, "%s cannot be protected (%s): do not delete it until the restore ends",
-                 fields.backup, failure->message);
-    return TRUE;
+    if (!is_protected)
+        (void)write_flag(store, fields.backup, TRUE, &failure);
+    return record_refusal(request, record, failure, error);
+}
+
+char *live_restore_describe_missing_protection(const json_t *record)
+{
+    const LiveRecord fields = live_record(record);
+    if (!fields.unprotected || fields.copied)
+        return NULL;
+
+    return g_strdup_printf("%s cannot be protected (%s): this cluster keeps it, but let nobody "
+                           "else prune %s until the restore ends",
+                           fields.backup, fields.unprotected, fields.store);
+}
+
+void live_restore_warn_if_unprotected(const TaskRequest *request, const Job *job)
+{
+    g_autoptr(json_t) record = live_record_read(request->native, NULL);
+    g_autofree char *warning = live_restore_describe_missing_protection(record);
+    if (warning)
+        job_warn(job, "%s", warning);
 }
 
 static gboolean clear_flag(const TaskRequest *request, const LiveRecord *record, GError **error)

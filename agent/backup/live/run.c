@@ -174,14 +174,26 @@ static gboolean open_store(Restore *restore, const char *storage, GError **error
     return restore->store != NULL;
 }
 
+static gboolean record_source(const Restore *restore, GError **error)
+{
+    const BackupKey *key = restore->reader->session->key;
+
+    wire_set_string(restore->record, "source", restore->store->storage);
+    wire_set_string(restore->record, "key", key ? key->fingerprint : "");
+    return save_record(restore, error);
+}
+
 static gboolean open_backup(Restore *restore, GError **error)
 {
     if (!open_store(restore, live_record(restore->record).storage, error))
         return FALSE;
-    if (!live_restore_protect_backup(restore->request, restore->store, restore->record,
-                                     restore->job, error))
+    if (!live_restore_protect_backup(restore->request, restore->store, restore->record, error))
         return FALSE;
+
+    live_restore_warn_if_unprotected(restore->request, restore->job);
     if (!open_reader(restore, error))
+        return FALSE;
+    if (!record_source(restore, error))
         return FALSE;
 
     ARRAY_EACH (Disk, disk, restore->disks) {
@@ -221,6 +233,7 @@ static gboolean change_storage(Restore *restore, const char *storage, GError **e
         return FALSE;
 
     wire_set_string(restore->record, "storage", storage);
+    wire_set_string(restore->record, "source", storage);
     return TRUE;
 }
 
@@ -354,6 +367,22 @@ static gboolean wait_for_copy(Restore *restore, GError **error)
         saved = g_get_monotonic_time();
     } while (wait_sleep_cancellable(restore->job, POLL_US, error));
     return FALSE;
+}
+
+/* A server neither deletes nor protects a backup that is being read. So the flag is needed, and
+ * may be granted, once the copy has stopped. */
+static void retry_protection(Restore *restore)
+{
+    if (!restore->reader || !live_record(restore->record).unprotected)
+        return;
+
+    stop_exports(restore);
+    g_clear_pointer(&restore->reader, backup_reader_close);
+
+    g_autoptr(GError) failure = NULL;
+    if (!live_restore_protect_backup(restore->request, restore->store, restore->record,
+                                     &failure))
+        job_log(restore->job, "the backup stays unprotected: %s", failure->message);
 }
 
 static gboolean copy_backup(Restore *restore, GError **error)
@@ -528,8 +557,10 @@ gboolean live_restore_run(const TaskRequest *request, const Job *job, json_t **r
 
     const LiveRecord record = live_record(restore.record);
     limited = job_copy_with_rate_limit(job, (guint64)record.bandwidth << 20, &limit);
-    if (!record.copied && !copy_backup(&restore, error))
+    if (!record.copied && !copy_backup(&restore, error)) {
+        retry_protection(&restore);
         return FALSE;
+    }
     if (!wait_for_release(&restore, error))
         return FALSE;
     if (!merge_and_finish(&restore, error))

@@ -1,4 +1,5 @@
 /* The tasks backup.restore_resume and backup.restore_abandon. */
+#include "agent/backup/live/holds.h"
 #include "agent/backup/live/monitor.h"
 #include "agent/backup/live/run.h"
 #include "agent/guest/inventory/task_target.h"
@@ -57,12 +58,14 @@ const TaskKind backup_live_task_kinds[] = {
      .continues = "backup.restore",
      .overrules = resumptions,
      .check = check_resume,
-     .run = live_restore_run},
+     .run = live_restore_run,
+     .ended = backup_holds_review},
     {.method = "backup.restore_abandon",
      .lane = TASK_LANE_POWER,
      .while_restoring = TRUE,
      .overrules = resumptions,
      .check = check_abandon,
-     .run = live_restore_abandon},
+     .run = live_restore_abandon,
+     .ended = backup_holds_review},
     {.method = NULL},
 };

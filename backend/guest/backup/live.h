@@ -21,10 +21,13 @@
 
 #define LIVE_RECORD(X)                                                                         \
     X(TEXT, backup)                                                                            \
-    X(STRING, storage)    /* NULL: any that has the backup */                                  \
-    X(JSON, files)        /* of the backup's manifest, to recognize a copy of it */            \
-    X(JSON, disks)        /* of LiveRecordDisk */                                              \
-    X(INTEGER, bandwidth) /* MiB a second */                                                   \
+    X(STRING, storage)     /* NULL: any that has the backup */                                 \
+    X(STRING, source)      /* the storage that was last read */                                \
+    X(STRING, key)         /* the fingerprint of the backup's key; "": none; NULL: unknown */  \
+    X(STRING, unprotected) /* why the store has refused to protect the backup */               \
+    X(JSON, files)         /* of the backup's manifest, to recognize a copy of it */           \
+    X(JSON, disks)         /* of LiveRecordDisk */                                             \
+    X(INTEGER, bandwidth)  /* MiB a second */                                                  \
     X(BOOLEAN, salvage)                                                                        \
     X(BOOLEAN, protects)  /* the backup is protected only for live restores */                 \
     X(TEXT, store)        /* with `protects`: the label of the store that has the flag */      \
