@@ -44,7 +44,7 @@ static void record_failure(CopyRun *run, const char *what, const GError *error)
     job_log(run->copy.job, "%s is not copied: %s", what, error->message);
     if (run->failed++ < NAMED_MAX)
         g_string_append_printf(run->failures, "; %s: %s", what, error->message);
-    run->stopped = !backup_error_is_damage(error);
+    run->stopped = backup_error_is_outage(error);
 }
 
 /* ---- selecting the backups to copy ---- */
@@ -98,7 +98,7 @@ static GPtrArray *list_backups_missing_on_target(const CopyRun *run,
                      "backup %s is not copied: storage %s has another cluster's backup of that "
                      "name. Give each cluster its own --namespace",
                      backup->name, run->params.to);
-        else if (copy && !is_usable_backup(copy) && is_usable_backup(backup))
+        else if (copy && backup_is_damaged(copy) && is_usable_backup(backup))
             job_warn(run->copy.job,
                      "the copy of backup %s is damaged, and an existing copy is never "
                      "replaced: delete it from storage %s",
@@ -110,7 +110,7 @@ static GPtrArray *list_backups_missing_on_target(const CopyRun *run,
             g_ptr_array_add(missing, backup);
         else
             job_warn(run->copy.job, "backup %s is not copied: it is %s", backup->name,
-                     backup->future ? "dated in the future" : "damaged");
+                     backup->future ? "dated in the future" : backup_get_state_name(backup));
     }
     return missing;
 }

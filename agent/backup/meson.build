@@ -18,6 +18,7 @@ agent_sources += files(
   'job/jobs.c',
   'keys.c',
   'live/begin.c',
+  'live/holds.c',
   'live/monitor.c',
   'live/protection.c',
   'live/run.c',

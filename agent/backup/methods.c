@@ -2,6 +2,7 @@
  * which may hang. */
 #include "agent/backup/dump.h"
 #include "agent/backup/foreign.h"
+#include "agent/backup/live/holds.h"
 #include "agent/backup/live/protection.h"
 #include "agent/backup/prune.h"
 #include "agent/backup/restore.h"
@@ -163,9 +164,7 @@ static json_t *backup_json_if_guest_matches(const Backup *backup, gconstpointer 
 
     const BackupInfo info = backup_info_from_manifest(backup->manifest);
     const char *checked = backup_manifest_get_verify_state(backup->manifest);
-    const char *state = backup_is_damaged(backup) ? "damaged"
-                        : backup->manifest        ? "good"
-                                                  : "unfinished";
+    const char *state = backup_get_state_name(backup);
     const char *problem =
         backup->future && !backup->problem ? "dated in the future" : backup->problem;
     g_autofree char *key =
@@ -283,7 +282,14 @@ static gpointer run_backup_delete(gpointer data, GError **error)
     BackupDeleteParams params = backup_delete_params(work.params);
     g_autoptr(BackupStore) store =
         backup_storage_open(work.storages, params.storage, params.backup, error);
-    return store && store->ops->remove(store, params.backup, error) ? json_object() : NULL;
+    if (!store)
+        return NULL;
+
+    if (!backup_holds_check_removal(params.backup, error))
+        return NULL;
+    if (!store->ops->remove(store, params.backup, error))
+        return NULL;
+    return json_object();
 }
 
 static gpointer run_set_backup_properties(gpointer data, GError **error)

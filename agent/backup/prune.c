@@ -1,6 +1,8 @@
 #include "agent/backup/prune.h"
 
 #include "agent/backup/foreign.h"
+#include "agent/backup/live/holds.h"
+#include "agent/backup/owner.h"
 #include "backend/backup/copy.h"
 #include "backend/backup/name.h"
 #include "backend/base/error.h"
@@ -71,6 +73,8 @@ static void plan_guest_backup_retention(const json_t *claims, const PruneKeep *k
             keep_as_foreign(row, backup);
         else if (!reason[i] && backup->locked_until)
             keep_while_locked(row, backup);
+        else if (!reason[i] && !backup_holds_check_removal(backup->name, NULL))
+            backup_prune_mark_kept(row, "in use");
         json_array_append_new(rows, row);
     }
 }
@@ -286,7 +290,10 @@ guint backup_prune_apply(BackupStore *store, json_t *rows, const Job *job, GErro
         if (WIRE_OR(row, kept, TRUE))
             continue;
 
-        if (store->ops->remove(store, row.id, &failure)) {
+        if (!backup_holds_check_removal(row.id, &failure)) { /* since the plan was made */
+            job_log(job, "%s", failure->message);
+            backup_prune_mark_kept(row.json, "in use");
+        } else if (store->ops->remove(store, row.id, &failure)) {
             job_log(job, "%s is deleted from %s", row.id, store->label);
             deleted++;
         } else if (wire_error_code(failure) == WIRE_ERROR_BUSY) {

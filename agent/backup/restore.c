@@ -2,7 +2,9 @@
 
 #include "agent/backup/firewall_rules.h"
 #include "agent/backup/live/begin.h"
+#include "agent/backup/live/holds.h"
 #include "agent/backup/live/monitor.h"
+#include "agent/backup/live/protection.h"
 #include "agent/backup/recovery/mark.h"
 #include "agent/backup/storage.h"
 #include "agent/backup/tasks.h"
@@ -324,6 +326,7 @@ static void on_restore_ended(Agent *agent, const TaskInfo *info)
 {
     const json_t *document = restore_extras(info->params).document;
     const BackupRestoreParams params = backup_restore_params(info->params);
+    backup_holds_review(agent, info);
     if (params.live)
         live_restore_monitor_wake();
     if (params.over)
@@ -769,6 +772,8 @@ static gboolean run_restore(const TaskRequest *request, const Job *job, json_t *
     if (!guest_start(request, &settings, job, error))
         return wire_fail_prefix(error, "the restore goes on, and 'gantry alarm ls' shows its "
                                        "state, but you must start the VM yourself: ");
+
+    live_restore_warn_if_unprotected(request, job);
     return TRUE;
 }
 
@@ -889,6 +894,7 @@ const TaskKind backup_restore_task_kinds[] = {
      .list_locks = guest_list_name_and_volumes_to_lock,
      .run = run_restore,
      .recover = clean_up_interrupted_restore,
+     .changed = backup_holds_add_task,
      .ended = on_restore_ended},
     {.method = "backup.restore_plan",
      .lane = TASK_LANE_PATIENT,

@@ -441,7 +441,7 @@ static gboolean discard_backup_unless_complete(BackupStore *store, const char *n
         backup_reader_open_allow_missing_key(store, name, NULL, &failure);
     if (!reader && wire_error_code(failure) == WIRE_ERROR_NOT_FOUND)
         (void)backup_remove_if_unfinished(store, name);
-    *unreachable = !reader && !backup_error_is_damage(failure);
+    *unreachable = !reader && backup_error_is_outage(failure);
     return reader != NULL;
 }
 

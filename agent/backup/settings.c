@@ -6,6 +6,7 @@
 #include "agent/rpc/roles.h"
 #include "agent/schedule/schedules.h"
 #include "agent/storage/catalog.h"
+#include "agent/storage/holds.h"
 #include "agent/store/document.h"
 #include "agent/task/agent_call.h"
 #include "backend/backup/name.h"
@@ -338,6 +339,13 @@ static void on_settings_stored(guint64 revision, const GError *error, gpointer u
 void backup_settings_restore_to_cluster(Request *request, json_t *saved)
 {
     Store *store = request->agent->store;
+    GError *error = NULL;
+    if (!restore_holds_check_saved_settings(store, saved_settings(saved).documents, &error)) {
+        json_decref(saved);
+        request_fail(request, error);
+        return;
+    }
+
     SettingsRestore *adding = g_new(SettingsRestore, 1);
     *adding = (SettingsRestore){request, saved};
     store_transaction_free(build_restore_transaction(store, adding, NULL));

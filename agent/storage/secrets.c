@@ -54,6 +54,17 @@ static json_t *read_stored_document(const Request *request)
     return document_read(request->agent->store, path, NULL);
 }
 
+/* A secret that is given again keeps its sealed form, so that it does not look like a change.
+ */
+static json_t *seal_if_changed(const SecretKey *key, const char *node, const char *text,
+                               const json_t *before)
+{
+    g_autofree char *present = secret_unseal(key, before);
+    if (g_strcmp0(present, text) == 0)
+        return json_deep_copy(before);
+    return secret_seal(key, node, text, before);
+}
+
 static void on_key_loaded_for_sealing(gpointer result, const GError *error, gpointer user)
 {
     g_autofree SealRequest *sealing = user;
@@ -70,8 +81,8 @@ static void on_key_loaded_for_sealing(gpointer result, const GError *error, gpoi
          (row = next_secret_parameter(row, params)); row++)
         json_object_set_new(
             params, row->name,
-            secret_seal(key, request->agent->node, wire_get_string(params, row->name, ""),
-                        json_object_get(storage_document(old).parameters, row->name)));
+            seal_if_changed(key, request->agent->node, wire_get_string(params, row->name, ""),
+                            json_object_get(storage_document(old).parameters, row->name)));
 
     sealing->next(request);
 }

@@ -82,6 +82,8 @@ GPtrArray *backup_list_for_guest(BackupStore *store, const BackupSearch *search,
 GPtrArray *backup_list_without_details(BackupStore *store, GError **error);
 /* Whether the backup is known to be damaged. Reads nothing. */
 gboolean backup_is_damaged(const Backup *backup);
+/* Returns "good", "damaged", "unreadable" or "unfinished". */
+const char *backup_get_state_name(const Backup *backup);
 /* For g_ptr_array_sort() on an array of Backup. */
 gint backup_compare_newest_first(gconstpointer a, gconstpointer b);
 /* Returns a backup's row as a new reference, or NULL to omit it. May be called by several
@@ -94,7 +96,8 @@ typedef struct {
     /* Download no manifests from a server; the results then lack Gantry's own fields. */
     gboolean brief;
 } BackupListing;
-/* Adds a row per backup, in backup_list() order, without keeping all manifests in memory. */
+/* Adds a row per backup, in backup_list() order, without keeping all manifests in memory.
+ * Fails with WIRE_ERROR_UNAVAILABLE if all finished backups are unreadable. */
 gboolean backup_list_rows(BackupStore *store, const BackupListing *listing, json_t *rows,
                           GError **error);
 /* Protects a backup, waiting for as long as it is in use: a server may verify each new one. */
@@ -136,9 +139,11 @@ BackupIndex *backup_reader_read_index(const BackupReader *reader, const char *fi
 /* Reads a chunk of length bytes and verifies its digest. Thread-safe. */
 gboolean backup_chunk_read(BackupSession *session, const ChunkDigest *digest, void *data,
                            size_t length, GError **error);
-/* Returns whether the error means that the backup is damaged. FALSE if the backup store was
- * merely unreachable and the data may be intact; a salvage restore does not apply then. */
+/* Whether a read failed because its object is missing or corrupt. After any other error the
+ * data may be intact, so nothing is marked, verified or salvaged. */
 gboolean backup_error_is_damage(const GError *error);
+/* Whether the store gave no answer, so that further requests are pointless. */
+gboolean backup_error_is_outage(const GError *error);
 /* Sets error for backup data that a restore cannot read, with advice on how to proceed. Takes
  * ownership of damage, the original read error. */
 gboolean backup_fail_damaged(GError **error, GError *damage);

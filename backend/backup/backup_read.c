@@ -14,6 +14,7 @@ void backup_store_close(BackupStore *store)
     if (!store)
         return;
     g_clear_pointer(&store->keys, g_ptr_array_unref);
+    g_free(store->storage);
     store->ops->close(store);
 }
 
@@ -141,6 +142,12 @@ Backup *backup_new(const char *group, gint64 time, GBytes *manifest)
     return backup;
 }
 
+void backup_set_problem(Backup *backup, const GError *failure)
+{
+    backup->problem = g_strdup(failure->message);
+    backup->unreadable = !backup_error_is_damage(failure);
+}
+
 void backup_free(Backup *backup)
 {
     if (!backup)
@@ -155,8 +162,17 @@ void backup_free(Backup *backup)
 
 gboolean backup_is_damaged(const Backup *backup)
 {
-    return backup->problem ||
+    return (backup->problem && !backup->unreadable) ||
            g_strcmp0(backup_manifest_get_verify_state(backup->manifest), "failed") == 0;
+}
+
+const char *backup_get_state_name(const Backup *backup)
+{
+    if (backup->unreadable)
+        return "unreadable";
+    if (backup_is_damaged(backup))
+        return "damaged";
+    return backup->manifest ? "good" : "unfinished";
 }
 
 static gboolean backup_uses_current_key(const BackupStore *store, const json_t *manifest)

@@ -37,7 +37,7 @@ static BackupOrigin origin_of_row(const SurveyedBackup *row)
 
 static json_t *describe_backup(const Backup *backup, gconstpointer order)
 {
-    const gboolean is_finished = backup->manifest || backup->problem;
+    const gboolean is_finished = backup->manifest || backup_is_damaged(backup);
     if (!is_finished || backup->future || !find_id_holder(order, backup->group).id)
         return NULL;
 
