@@ -228,7 +228,7 @@ void backup_restore_begin(Request *request, const BackedUpGuest *saved)
     const Agent *agent = request->agent;
     const GuestSpec *spec = saved->spec;
     const BackupRestoreParams options = backup_restore_params(request->params);
-    const gboolean as_copy = compat_emulates_gantry_0_1(COMPAT_RESTORE_IDENTITY);
+    const gboolean as_copy = compat_emulates(COMPAT_RESTORE_IDENTITY);
     const gboolean unique = options.unique || !WIRE_OR(options, same_macs, !as_copy);
     g_autoptr(json_t) guests = guest_table_list_cluster_guests(agent->guests, NULL),
                       document = build_guest_metadata_from_backup(saved);
@@ -719,8 +719,8 @@ static gboolean restore_guest(const TaskRequest *request, gboolean plan, const J
     const GuestDiskSpec *seed = guest_spec_find_cloud_init_disk(source->spec);
     const gboolean lacks_seed =
         seed && !restore_source_get_disk_file_name(source, seed) && !params.disks.count;
-    const gboolean as_0_2 = params.over && !params.given.old_settings &&
-                            compat_emulates_gantry_0_2(COMPAT_OLD_SETTINGS);
+    const gboolean as_0_2 =
+        params.over && !params.given.old_settings && compat_emulates(COMPAT_OLD_SETTINGS);
     const GuestRestore restore = {.settings = &task.creation.settings,
                                   .source = source,
                                   .native = request->native,

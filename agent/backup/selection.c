@@ -99,7 +99,7 @@ static void append_filters_matching_no_guest(GString *text, const char *noun, Wi
 char *backup_selection_find_error(const BackupAllParams *params, const json_t *guests,
                                   const char *node)
 {
-    if (compat_emulates_gantry_0_1(COMPAT_STALE_SELECTION))
+    if (compat_emulates(COMPAT_STALE_SELECTION))
         return NULL;
 
     g_autoptr(GString) missing = g_string_new(NULL);
@@ -122,7 +122,7 @@ char *backup_selection_find_error(const BackupAllParams *params, const json_t *g
 char *backup_selection_describe_unmatched(const BackupAllParams *params, const json_t *guests)
 {
     GString *text = g_string_new(NULL);
-    if (compat_emulates_gantry_0_1(COMPAT_STALE_SELECTION))
+    if (compat_emulates(COMPAT_STALE_SELECTION))
         append_filters_matching_no_guest(text, "name ", params->guests, name_matches, guests,
                                          NULL);
     append_filters_matching_no_guest(text, "tag ", params->tags, has_tag, guests, NULL);

@@ -118,7 +118,7 @@ static const char *error_code_name(const TaskInfo *info)
         return NULL;
 
     /* 0.2.0 showed no code. This is the only one that changes the API's HTTP status. */
-    if (info->code == WIRE_ERROR_NOT_ALLOWED && compat_emulates_gantry_0_2(COMPAT_ERROR_CODES))
+    if (info->code == WIRE_ERROR_NOT_ALLOWED && compat_emulates(COMPAT_ERROR_CODES))
         return wire_error_name(WIRE_ERROR_FAILED);
     return wire_error_name(info->code);
 }

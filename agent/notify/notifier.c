@@ -298,7 +298,7 @@ static void handle_notification_outcome(Notifier *notifier, Target *target, cons
     target->sent = 0;
     g_clear_pointer(&target->task, g_free);
 
-    const gboolean old = compat_emulates_gantry_0_1(COMPAT_NOTIFY_ALARM);
+    const gboolean old = compat_emulates(COMPAT_NOTIFY_ALARM);
     if (!problem || old)
         alarms_clear_by_key(alarms, key);
     if (!problem || !old)

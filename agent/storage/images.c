@@ -370,7 +370,7 @@ static gboolean download_and_decompress(const StorageConfig *storage,
  * VE also does this when the checksum matches. */
 static gboolean delete_file_if_invalid_qcow2(const char *path, const char *name, GError **error)
 {
-    if (compat_emulates_gantry_0_2(COMPAT_QCOW2_DOWNLOAD))
+    if (compat_emulates(COMPAT_QCOW2_DOWNLOAD))
         return TRUE;
 
     guint8 head[STORAGE_IMAGE_HEAD];

@@ -323,8 +323,8 @@ static void on_storage_set_up(gpointer result, const GError *error, gpointer use
     json_decref(result);
     /* If `compat` selects the old behaviour, add even an offline storage; its state and an
      * alarm show the problem. Not if the parameter `base` is given, which 0.1.0 lacked. */
-    if (!error || (compat_emulates_gantry_0_1(COMPAT_OFFLINE_STORAGE) &&
-                   !storage_add_params(request->params).base))
+    if (!error ||
+        (compat_emulates(COMPAT_OFFLINE_STORAGE) && !storage_add_params(request->params).base))
         hooks->prepare(request, commit_storage);
     else
         request_refuse(request, wire_error_code(error), NULL,

@@ -42,7 +42,7 @@ static void reply_with_task(Request *request, const TaskInfo *info)
 
     /* A takeover's copy of the guest may hold passwords, so only the cluster's admins get it.
      */
-    if (compat_emulates_gantry_0_2(COMPAT_TASK_DEFINITION) &&
+    if (compat_emulates(COMPAT_TASK_DEFINITION) &&
         wire_role_permits(request->caller->role, WIRE_ROLE_ADMIN))
         json_object_set_new(task, "params",
                             wire_method_redact_params(info->method, info->params));

@@ -206,7 +206,7 @@ static gboolean check_http_status(const PbsResponse *response, guint expected, G
                    response->status, refusal.remedy);
     if (error && refusal.code == WIRE_ERROR_PARSE) /* the code that clients know for it */
         wire_error_set_reported_code(*error, WIRE_ERROR_FAILED);
-    if (error && compat_emulates_gantry_0_2(COMPAT_ERROR_CODES))
+    if (error && compat_emulates(COMPAT_ERROR_CODES))
         report_code_of_0_2(*error, &refusal, text);
     return FALSE;
 }

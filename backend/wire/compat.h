@@ -93,5 +93,3 @@ const char *compat_mode_to_field(const char *mode);
 
 /* Returns whether this process must show the old behaviour. */
 gboolean compat_emulates(CompatDifference difference);
-#define compat_emulates_gantry_0_1 compat_emulates
-#define compat_emulates_gantry_0_2 compat_emulates

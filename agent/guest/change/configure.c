@@ -213,7 +213,7 @@ static gboolean add_disk(GuestChange *change, GError **error)
     change->added = disk;
 
     StorageConfig storage;
-    if (compat_emulates_gantry_0_1(COMPAT_DISK_STORAGE) && !disk->storage && !disk->volume &&
+    if (compat_emulates(COMPAT_DISK_STORAGE) && !disk->storage && !disk->volume &&
         guest_volumes_find_storage(change->task.volumes.catalog, NULL,
                                    disk->path ? STORAGE_ROOTDIR : STORAGE_IMAGES, &storage,
                                    NULL))

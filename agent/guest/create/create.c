@@ -54,7 +54,7 @@ static void add_vm_disks(GuestSpec *spec, const GuestCreateParams *params,
 /* Windows detects a rollback or a restore by the VM generation ID. */
 static gboolean gets_generation_id(const GuestSpec *spec)
 {
-    if (compat_emulates_gantry_0_2(COMPAT_NO_GENERATION_ID))
+    if (compat_emulates(COMPAT_NO_GENERATION_ID))
         return FALSE;
     return spec->ostype && g_str_has_prefix(spec->ostype, "win");
 }

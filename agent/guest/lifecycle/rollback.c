@@ -140,7 +140,7 @@ static json_t *apply_compat_default(const json_t *given)
 {
     json_t *params = json_deep_copy(given);
 
-    if (compat_emulates_gantry_0_2(COMPAT_OLD_SETTINGS) &&
+    if (compat_emulates(COMPAT_OLD_SETTINGS) &&
         !guest_rollback_params(params).given.old_settings)
         wire_set_boolean(params, "old_settings", TRUE);
     return params;

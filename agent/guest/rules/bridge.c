@@ -91,8 +91,7 @@ gboolean guest_bridge_check_exists(const char *name, GError **error)
 
 gboolean guest_bridge_check_exists_if_strict(const char *name, GError **error)
 {
-    return compat_emulates_gantry_0_1(COMPAT_MISSING_BRIDGE) ||
-           guest_bridge_check_exists(name, error);
+    return compat_emulates(COMPAT_MISSING_BRIDGE) || guest_bridge_check_exists(name, error);
 }
 
 gboolean guest_bridge_resolve(json_t *params, GError **error)
@@ -101,7 +100,7 @@ gboolean guest_bridge_resolve(json_t *params, GError **error)
     if (name)
         return guest_bridge_check_exists_if_strict(name, error);
 
-    const gboolean may_lack = compat_emulates_gantry_0_1(COMPAT_MISSING_BRIDGE);
+    const gboolean may_lack = compat_emulates(COMPAT_MISSING_BRIDGE);
     g_autofree char *best = find_bridge(NULL, may_lack ? NULL : error);
     if (!best && may_lack)
         best = g_strdup("vmbr0");

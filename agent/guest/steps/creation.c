@@ -84,7 +84,7 @@ void guest_creation_record_unused_volume(const GuestCreation *creation, const ch
     const GuestContext guest = guest_disk_context_from_task(creation);
     g_autoptr(GError) failure = NULL;
 
-    if (compat_emulates_gantry_0_2(COMPAT_BORROWED_DISK) &&
+    if (compat_emulates(COMPAT_BORROWED_DISK) &&
         return_volume_to_lender(creation, volume, disk))
         return;
 

@@ -65,7 +65,7 @@ static void set_nic_defaults(json_t *params)
 
 gboolean guest_configure_prepare_params(json_t *params, GError **error)
 {
-    if (compat_emulates_gantry_0_1(COMPAT_CREATE_PARAMS))
+    if (compat_emulates(COMPAT_CREATE_PARAMS))
         set_nic_defaults(params);
     const char *password = guest_configure_params(params).password;
     const char *uuid = wire_get_string(guest_change_params(params).spec, "uuid", NULL);

@@ -363,8 +363,7 @@ gboolean guest_volumes_copy(GuestVolumes *volumes, const char *storage, const ch
     }
 
     GuestKind kind;
-    if (volumes->in_folder && g_str_equal(use, "disk") &&
-        !compat_emulates_gantry_0_1(COMPAT_DISK_PATHS))
+    if (volumes->in_folder && g_str_equal(use, "disk") && !compat_emulates(COMPAT_DISK_PATHS))
         (void)guest_id_parse(volumes->guest, &kind, &spec.folder);
     g_autofree char *name = find_free_name(driver, &config, volumes, use, spec, error);
     if (!name)

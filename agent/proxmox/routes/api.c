@@ -389,7 +389,7 @@ static json_t *run_api_handler_with_retry(const ProxmoxCall *call, GError **erro
 /* Clients retry an unreachable node for a minute, and their guides all call the node "pve". */
 static void explain_unknown_node(const ProxmoxCall *call, GError **error)
 {
-    if (compat_emulates_gantry_0_2(COMPAT_ERROR_CODES))
+    if (compat_emulates(COMPAT_ERROR_CODES))
         return;
     if (!*call->own) /* without its agent, the API knows no node at all */
         return;

@@ -74,14 +74,14 @@ void proxmox_compat_add_cloudinit_defaults(const json_t *config, json_t *keys)
     JSON_MEMBERS (key, value, keys)
         adds_seed |=
             g_regex_match_simple("^[^,]+:cloudinit(,|$)", wire_get_string(keys, key, ""), 0, 0);
-    if (adds_seed && compat_emulates_gantry_0_1(COMPAT_CREATE_DEFAULTS) &&
+    if (adds_seed && compat_emulates(COMPAT_CREATE_DEFAULTS) &&
         !json_object_get(config, "ciupgrade"))
         (void)json_object_update_missing_new(keys, json_pack("{s:s}", "ciupgrade", "0"));
 }
 
 void proxmox_compat_add_create_defaults(GuestKind kind, json_t *keys)
 {
-    if (!compat_emulates_gantry_0_1(COMPAT_CREATE_DEFAULTS))
+    if (!compat_emulates(COMPAT_CREATE_DEFAULTS))
         return;
 
     if (kind == GUEST_KIND_VM) {
@@ -112,7 +112,7 @@ static gboolean disk_sorts_before(const GuestDiskSpec *disk, const GuestDiskSpec
 
 void proxmox_compat_sort_disks(GuestSpec *spec)
 {
-    if (spec->kind != GUEST_KIND_VM || !compat_emulates_gantry_0_1(COMPAT_CREATE_DEFAULTS))
+    if (spec->kind != GUEST_KIND_VM || !compat_emulates(COMPAT_CREATE_DEFAULTS))
         return;
 
     GuestDiskSpec *rest = g_steal_pointer(&spec->disks);
@@ -153,7 +153,7 @@ void proxmox_compat_add_config_keys(const GuestSpec *spec, json_t *config)
 {
     static const char shown[] =
         "name|ostype|memory|swap|sockets|cores|machine|scsihw|vga|boot|lxc";
-    if (!compat_emulates_gantry_0_1(COMPAT_CONFIG_KEYS))
+    if (!compat_emulates(COMPAT_CONFIG_KEYS))
         return;
 
     /* Show these keys as for a guest that was never configured through Proxmox keys. */

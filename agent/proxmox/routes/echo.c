@@ -39,8 +39,7 @@ static const EchoList lists[] = {
  * 0.1.0 returned Gantry's own values, not the client's. */
 static const EchoList *find_params_to_save_for_api_path(const char *path)
 {
-    for (size_t i = 0; i < G_N_ELEMENTS(lists) && !compat_emulates_gantry_0_1(COMPAT_API_WORDS);
-         i++) {
+    for (size_t i = 0; i < G_N_ELEMENTS(lists) && !compat_emulates(COMPAT_API_WORDS); i++) {
         g_autofree char *item = g_strdup_printf("%s/{%s}", lists[i].path, lists[i].id);
         if (g_str_equal(path, lists[i].path) || g_str_equal(path, item))
             return &lists[i];
@@ -75,7 +74,7 @@ void proxmox_overlay_saved_api_params(const json_t *record, json_t *object)
 {
     JSON_MEMBERS (key, pair, record) {
         json_t *derived = json_object_get(object, key);
-        if (derived && compat_emulates_gantry_0_2(COMPAT_API_DEFAULTS))
+        if (derived && compat_emulates(COMPAT_API_DEFAULTS))
             continue;
 
         json_t *stated = proxmox_prefer_saved_api_param(record, key, derived);

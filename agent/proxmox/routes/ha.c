@@ -35,8 +35,7 @@ static const char *const optional[] = {"max_restart", "max_relocate", "failback"
 
 static gboolean shows_default_limits(void)
 {
-    return compat_emulates_gantry_0_1(COMPAT_API_WORDS) ||
-           compat_emulates_gantry_0_2(COMPAT_API_DEFAULTS);
+    return compat_emulates(COMPAT_API_WORDS) || compat_emulates(COMPAT_API_DEFAULTS);
 }
 
 static gboolean is_option_explicit(const json_t *guest, const char *name)

@@ -56,7 +56,7 @@ static json_t *read_image_params(const ProxmoxCall *call, GError **error)
  * a download with the right checksum, and image builders send the same file on every run. */
 static gboolean has_existing_file_to_replace(const ProxmoxCall *call, const json_t *params)
 {
-    if (compat_emulates_gantry_0_1(COMPAT_UPLOAD_EXISTS))
+    if (compat_emulates(COMPAT_UPLOAD_EXISTS))
         return FALSE;
 
     g_autofree char *ending = g_strconcat("/", wire_get_string(params, "image", ""), NULL);

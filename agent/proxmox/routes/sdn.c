@@ -179,8 +179,7 @@ static json_t *add_or_update_zone(const ProxmoxCall *call, GError **error)
                   g_strcmp0(call->args.type, "simple") == 0 ? "local" : call->args.type);
     /* Unlike a Gantry tenant's zone, a Proxmox zone also lets guests reach private networks by
      * NAT. */
-    if (g_strcmp0(call->args.type, "simple") == 0 &&
-        !compat_emulates_gantry_0_2(COMPAT_CLOSED_ZONES))
+    if (g_strcmp0(call->args.type, "simple") == 0 && !compat_emulates(COMPAT_CLOSED_ZONES))
         json_object_set_new(params, "open",
                             json_pack("[s,s,s,s,s]", "10.0.0.0/8", "100.64.0.0/10",
                                       "172.16.0.0/12", "192.168.0.0/16", "fc00::/7"));
@@ -355,7 +354,7 @@ static size_t requested_address_family(const ProxmoxCall *call)
  * user's own router. */
 static gboolean choose_vnet_router(VnetReply vnet, json_t *params, GError **error)
 {
-    if (compat_emulates_gantry_0_2(COMPAT_SUBNET_GATEWAY)) {
+    if (compat_emulates(COMPAT_SUBNET_GATEWAY)) {
         if (vnet_reply(params).nat)
             wire_set_string(params, "router", "node");
         return TRUE;

@@ -194,7 +194,7 @@ static json_t *find_backups(const ProxmoxCall *call)
 static char *to_proxmox_volume_name(const char *ours, const char **content)
 {
     if (!g_str_has_prefix(ours, "import/") || !g_str_has_suffix(ours, ".img") ||
-        compat_emulates_gantry_0_1(COMPAT_VOLUME_IDS))
+        compat_emulates(COMPAT_VOLUME_IDS))
         return proxmox_volume_translate_name(ours, TRUE, content);
     *content = "iso";
     return g_strconcat("iso", strchr(ours, '/'), NULL);
@@ -276,7 +276,7 @@ static json_t *volume_to_json(const ProxmoxCall *call, VolumeItem volume)
 
     /* 0.1.0 listed a cloud-init drive with its real format, iso. */
     const gboolean is_disk = g_str_equal(content, "images") && !strstr(name, "-cloudinit");
-    if (!compat_emulates_gantry_0_1(COMPAT_API_WORDS) || is_disk)
+    if (!compat_emulates(COMPAT_API_WORDS) || is_disk)
         wire_set_nonempty_string(made, "format",
                                  proxmox_format_of_volume(name, content, volume.format));
     add_owner_vmid(made, volume.owner);
@@ -385,7 +385,7 @@ static json_t *delete_file(const ProxmoxCall *call, const char *name, const char
 {
     g_autoptr(json_t) params = json_pack("{s:s,s:s}", "volume", volume, "confirm", volume);
 
-    if (!compat_emulates_gantry_0_2(COMPAT_INSERTED_CD)) {
+    if (!compat_emulates(COMPAT_INSERTED_CD)) {
         g_autoptr(json_t) answer = query_storage(call, error);
         if (!answer)
             return NULL;

@@ -102,10 +102,10 @@ static int run_in_container(Tool *tool, json_t *argv)
     g_autoptr(json_t) owned_argv = argv;
     gboolean streams = vmid_arg_is_name_or_remote_guest(tool);
     if (!streams && check_container_running(tool))
-        return compat_emulates_gantry_0_1(COMPAT_STOPPED_GUEST) ? 1 : TOOL_FAILED;
+        return compat_emulates(COMPAT_STOPPED_GUEST) ? 1 : TOOL_FAILED;
 
     if (!streams && geteuid() == 0 &&
-        (!compat_emulates_gantry_0_1(COMPAT_EXEC_ENVIRONMENT) ||
+        (!compat_emulates(COMPAT_EXEC_ENVIRONMENT) ||
          tool_get_bool_cli_option(tool, "keep-env", FALSE)))
         return run_with_lxc_attach(tool, owned_argv);
     if (tool_get_bool_cli_option(tool, "keep-env", FALSE))

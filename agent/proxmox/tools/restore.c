@@ -280,7 +280,7 @@ static int create_container(Tool *tool)
      * then fails too. */
     const ProxmoxAgents *agents = api_node_sessions_get_rpc_vtable(tool->command.agents);
     json_decref(agents->greeting(agents->user, NULL));
-    if (!compat_emulates_gantry_0_1(COMPAT_CREATE_DEFAULTS))
+    if (!compat_emulates(COMPAT_CREATE_DEFAULTS))
         add_default_option(tool, "memory", "512");
     add_default_option(tool, "swap", "512");
 

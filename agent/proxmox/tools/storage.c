@@ -27,7 +27,7 @@ static void print_storages(const json_t *data)
     int width = column_width(data, "storage") + 1;
     static const char *const old[] = {"Total", "Used", "Available"};
     static const char *const with_unit[] = {"Total (KiB)", "Used (KiB)", "Available (KiB)"};
-    const char *const *sizes = compat_emulates_gantry_0_1(COMPAT_TABLES) ? old : with_unit;
+    const char *const *sizes = compat_emulates(COMPAT_TABLES) ? old : with_unit;
 
     (void)printf("%-*s %10s %10s %15s %15s %15s %8s\n", width, "Name", "Type", "Status",
                  sizes[0], sizes[1], sizes[2], "%");
@@ -135,7 +135,7 @@ static int show_volume_path(Tool *tool)
     if (files && *defined.path != '/')
         return tool_fail_printf("storage '%s' is not mounted", defined.storage);
 
-    const gboolean may_be_new = files && !compat_emulates_gantry_0_1(COMPAT_MISSING_PATH);
+    const gboolean may_be_new = files && !compat_emulates(COMPAT_MISSING_PATH);
     g_autoptr(json_t) volume =
         may_be_new ? tool_pve_api_get_or_null(tool, CONTENT "/{volume}")
                    : tool_call_proxmox_api(tool, "GET", CONTENT "/{volume}", NULL);

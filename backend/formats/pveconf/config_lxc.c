@@ -135,7 +135,7 @@ static char *extract_added_lxc_config_lines(const GuestSpec *spec, const char *t
     /* With COMPAT_CONFIG_KEYS the API also lists the lxc.* lines that Gantry generates, and a
      * client may send them back. */
     g_autoptr(GPtrArray) native =
-        list_raw_lxc_config_lines(spec, compat_emulates_gantry_0_1(COMPAT_CONFIG_KEYS)),
+        list_raw_lxc_config_lines(spec, compat_emulates(COMPAT_CONFIG_KEYS)),
                          lines = g_ptr_array_new_with_free_func(g_free);
     gboolean whole = TRUE; /* `text` includes every line of `native` */
     guint position;

@@ -121,7 +121,7 @@ char *proxmox_volume_translate_name(const char *name, gboolean to_proxmox, const
     int folder = to_proxmox ? volume_name_get_vmid_from_dir(name) : 0;
     if (folder)
         return g_strdup_printf("%d%s", folder, strrchr(name, '/'));
-    if (to_proxmox && compat_emulates_gantry_0_1(COMPAT_VOLUME_IDS))
+    if (to_proxmox && compat_emulates(COMPAT_VOLUME_IDS))
         return g_strdup(name);
 
     g_auto(GStrv) parts = g_regex_split_simple(

@@ -76,7 +76,7 @@ static json_t *parse_ssh_keys(const ProxmoxKey *row, const char *text)
 static gboolean is_mac_printed_in_upper_case(const ProxmoxKey *row)
 {
     return row->syntax == PROXMOX_SYNTAX_MAC &&
-           !(compat_emulates_gantry_0_1(COMPAT_API_WORDS) && g_str_equal(row->name, "hwaddr"));
+           !(compat_emulates(COMPAT_API_WORDS) && g_str_equal(row->name, "hwaddr"));
 }
 
 json_t *proxmox_key_parse_value(const ProxmoxKey *row, const char *text)
@@ -366,8 +366,7 @@ static void read_vcpus(const ProxmoxKeyContext *subject, const char *text)
 static void parse_hotplug_key(const ProxmoxKeyContext *subject, const char *text)
 {
     gboolean cpu = text && strstr(text, "cpu"), memory = text && strstr(text, "memory");
-    const gboolean only_remembered =
-        subject->trial || compat_emulates_gantry_0_2(COMPAT_PENDING_HOTPLUG);
+    const gboolean only_remembered = subject->trial || compat_emulates(COMPAT_PENDING_HOTPLUG);
     if (only_remembered && !subject->spec->hotplug)
         return;
 

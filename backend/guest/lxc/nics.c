@@ -343,7 +343,7 @@ gboolean lxc_nics_hotplug(LxcHandle *handle, const GuestSpec *running, const Gue
     g_autofree char *native = g_build_filename(handle->config_path, handle->name, NULL);
     const pid_t init = handle->init_pid(handle);
     g_auto(HotplugRecord) record = hotplug_record_load(native, init, OF_INIT);
-    if (compat_emulates_gantry_0_2(COMPAT_PENDING_NICS))
+    if (compat_emulates(COMPAT_PENDING_NICS))
         return change_rates_and_links(&record, init, running, old, saved, error);
 
     guint64 indexes = 0;

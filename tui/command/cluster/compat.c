@@ -76,7 +76,7 @@ const CommandColumn *command_get_columns_for_compat_mode(const CommandContext *c
         if (g_strcmp0(command->method, tables[i].method) != 0)
             continue;
         command_load_compat_setting(cmd);
-        return compat_emulates_gantry_0_1(COMPAT_TABLES) ? tables[i].columns : command->columns;
+        return compat_emulates(COMPAT_TABLES) ? tables[i].columns : command->columns;
     }
     return command->columns;
 }

@@ -29,8 +29,8 @@ static void name_efi_or_tpm_volume(const ProxmoxCall *call, json_t *config, cons
     if (!strchr(file, ':'))
         return;
 
-    const gboolean names_request = proxmox_parse_new_volume_size(file, &gib) &&
-                                   !compat_emulates_gantry_0_2(COMPAT_API_DEFAULTS);
+    const gboolean names_request =
+        proxmox_parse_new_volume_size(file, &gib) && !compat_emulates(COMPAT_API_DEFAULTS);
     if (names_request || proxmox_volume_is_efi_or_tpm(file) ||
         (owner && owner != call->number)) {
         g_autofree char *storage = g_strndup(file, strcspn(file, ":"));
@@ -58,8 +58,7 @@ static void apply_proxmox_quirks(const ProxmoxCall *call, const GuestSpec *spec,
     name_efi_or_tpm_volume(call, config, "tpmstate0", PROXMOX_STATE_DISK + 1);
 
     g_autofree char *trimmed = g_strdup(wire_get_string(config, "description", NULL));
-    if (trimmed && spec->kind == GUEST_KIND_VM &&
-        !compat_emulates_gantry_0_2(COMPAT_DESCRIPTION))
+    if (trimmed && spec->kind == GUEST_KIND_VM && !compat_emulates(COMPAT_DESCRIPTION))
         wire_set_nonempty_string(config, "description", g_strchomp(trimmed));
     const char *notes = wire_get_string(config, "description", "\n"),
                *efi = wire_get_string(config, "efidisk0", NULL);
@@ -479,7 +478,7 @@ void proxmox_guest_apply_pending_name(const ProxmoxCall *call)
  * plugged or unplugged. NULL if such changes are to stay pending. */
 static json_t *list_hotpluggable_device_kinds(const json_t *config)
 {
-    if (compat_emulates_gantry_0_2(COMPAT_PENDING_HOTPLUG))
+    if (compat_emulates(COMPAT_PENDING_HOTPLUG))
         return NULL;
 
     const char *enabled = wire_get_string(config, "hotplug", "1");
@@ -560,8 +559,7 @@ static json_t *change_config(const ProxmoxCall *call, GError **error)
 /* Windows needs a VM generation ID to detect a rollback. */
 static gboolean gets_generation_id(const json_t *keys)
 {
-    if (compat_emulates_gantry_0_1(COMPAT_CREATE_DEFAULTS) ||
-        compat_emulates_gantry_0_2(COMPAT_NO_GENERATION_ID))
+    if (compat_emulates(COMPAT_CREATE_DEFAULTS) || compat_emulates(COMPAT_NO_GENERATION_ID))
         return FALSE;
     return *wire_get_string(keys, "ostype", "") == 'w';
 }

@@ -155,7 +155,7 @@ static json_t *allocate_volume(const ProxmoxCall *call, GError **error)
     proxmox_copy_param(params, "storage", call, "storage");
     /* Put the volume in the VMID's folder, unless its name contains another guest's number,
      * which then determines the owner. */
-    if ((!named || named == vmid) && !compat_emulates_gantry_0_1(COMPAT_DISK_PATHS))
+    if ((!named || named == vmid) && !compat_emulates(COMPAT_DISK_PATHS))
         proxmox_copy_param(params, "folder", call, "vmid");
 
     g_autoptr(GError) failure = NULL;

@@ -256,7 +256,7 @@ static gboolean is_guest_stopped(const ProxmoxCall *call)
 static json_t *power_off(const ProxmoxCall *call, const char *method, json_t *params,
                          GError **error)
 {
-    if (compat_emulates_gantry_0_1(COMPAT_STOPPED_GUEST) && is_guest_stopped(call))
+    if (compat_emulates(COMPAT_STOPPED_GUEST) && is_guest_stopped(call))
         return wire_fail_null(error, WIRE_ERROR_STATE, "%s is not running", call->guest);
 
     if (!proxmox_guest_state_forbids_call(call)) {
@@ -390,7 +390,7 @@ static void choose_disks_to_delete(const ProxmoxCall *call, const json_t *disks,
 /* Returns the parameters of guest.unschedule, or NULL if no job is to change. */
 static json_t *build_backup_unschedule_params(const ProxmoxCall *call)
 {
-    if (compat_emulates_gantry_0_2(COMPAT_PURGE_JOBS))
+    if (compat_emulates(COMPAT_PURGE_JOBS))
         return NULL;
 
     g_autoptr(json_t) jobs =
@@ -409,7 +409,7 @@ static json_t *build_backup_unschedule_params(const ProxmoxCall *call)
 /* Before 0.4.0, guest.delete cannot change jobs itself. */
 static gboolean can_purge_in_deletion(const ProxmoxCall *call)
 {
-    if (compat_emulates_gantry_0_2(COMPAT_PURGE_JOBS))
+    if (compat_emulates(COMPAT_PURGE_JOBS))
         return FALSE;
 
     g_autoptr(json_t) shown = proxmox_call_gantryd(call, "node.show", NULL, NULL);
@@ -581,7 +581,7 @@ static json_t *check_migration(const ProxmoxCall *call, GError **error)
 /* Splits addresses such as "10.0.0.5/24" into their parts. */
 static json_t *addresses_to_json(const json_t *addresses)
 {
-    const gboolean old = compat_emulates_gantry_0_1(COMPAT_API_WORDS);
+    const gboolean old = compat_emulates(COMPAT_API_WORDS);
     const char *const families[] = {old ? "ipv4" : "inet", old ? "ipv6" : "inet6"};
 
     json_t *made = json_array();

@@ -78,7 +78,7 @@ static void mark_passthrough_disks_for_backup(const GuestBackup *backup, GuestSp
         if (!disk->name || !disk->passthrough || disk->readonly)
             continue;
         g_autofree char *archive = disk_file_name_in_backup(disk->name, disk->bus);
-        gboolean kept = compat_emulates_gantry_0_1(COMPAT_BLOCK_BACKUPS) ||
+        gboolean kept = compat_emulates(COMPAT_BLOCK_BACKUPS) ||
                         (backup->before && backup_reader_has_file(backup->before, archive));
         disk->own = (live && kvm_disk_find(live, disk->name)) || (kept && !disk->mapping);
     }

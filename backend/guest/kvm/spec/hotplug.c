@@ -524,7 +524,7 @@ gboolean kvm_hotplug(const GuestSettings *settings, const char *native, const Gu
         return TRUE;
 
     /* Without the field "hotplug", the caller leaves the change pending. */
-    if (compat_emulates_gantry_0_2(COMPAT_PENDING_HOTPLUG) &&
+    if (compat_emulates(COMPAT_PENDING_HOTPLUG) &&
         g_strcmp0(wire_error_get_field_name(failure), "hotplug") == 0)
         return wire_fail(error, wire_error_code(failure), "%s", failure->message);
     return wire_pass(error, &failure);

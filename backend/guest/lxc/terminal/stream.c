@@ -223,7 +223,7 @@ static int run_program(void *payload)
 {
     const Program *program = payload;
     set_up_process_in_container(program);
-    if (!compat_emulates_gantry_0_2(COMPAT_EXEC_UMASK))
+    if (!compat_emulates(COMPAT_EXEC_UMASK))
         (void)program_reset_umask();
 
     int code;
