@@ -8,14 +8,14 @@
 
 /* ---- claims ---- */
 
-static char *format_cluster_id(const Store *store)
+char *backup_cluster_id(const Store *store)
 {
     return g_strdup_printf("%016" G_GINT64_MODIFIER "x", store_get_cluster_id(store));
 }
 
 static char *format_adoptions_path(const Store *store)
 {
-    g_autofree char *cluster = format_cluster_id(store);
+    g_autofree char *cluster = backup_cluster_id(store);
     return g_strconcat("cluster/adopted/", cluster, NULL);
 }
 
@@ -42,7 +42,7 @@ static json_t *read_identities(const Agent *agent, const char *guest)
 
 json_t *backup_claims_read(const Agent *agent, const char *guest)
 {
-    g_autofree char *cluster = format_cluster_id(agent->store);
+    g_autofree char *cluster = backup_cluster_id(agent->store);
     g_autofree char *path = format_adoptions_path(agent->store);
     g_autoptr(json_t) adopted = document_read(agent->store, path, NULL);
     g_autoptr(json_t) identities = read_identities(agent, guest);

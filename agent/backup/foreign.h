@@ -16,6 +16,7 @@
 
 #include "agent/backup/owner.h"
 #include "agent/rpc/request.h"
+#include "backend/store/store.h"
 
 /* What makes a backup this cluster's. cluster: BackupInfo.cluster of its new backups. A single
  * node keeps that when it founds a cluster, and gets another when it joins or leaves one; its
@@ -24,6 +25,8 @@
 #define BACKUP_CLAIMS(X) X(STRING, cluster) X(JSON, identities) X(JSON, adopted)
 WIRE_STRUCT(BackupClaims, backup_claims, BACKUP_CLAIMS)
 
+/* Returns BackupClaims.cluster (g_free). */
+char *backup_cluster_id(const Store *store);
 /* Returns new claims, for judging the backups of one guest ID, or of all if that is NULL. */
 json_t *backup_claims_read(const Agent *agent, const char *guest);
 /* Changes with each adoption. */

@@ -1,6 +1,6 @@
 #include "agent/backup/recovery/mark.h"
 
-#include "agent/backup/owner.h"
+#include "agent/backup/foreign.h"
 #include "agent/backup/storage.h"
 #include "agent/backup/tasks.h"
 #include "agent/cluster/cluster.h"
@@ -33,7 +33,7 @@ WIRE_STRUCT(MarkSearch, mark_search, MARK_SEARCH)
 
 static char *format_suffix(const Agent *agent, const char *node)
 {
-    g_autofree char *cluster = backup_cluster_id(agent);
+    g_autofree char *cluster = backup_cluster_id(agent->store);
     g_autofree char *text = g_strconcat(cluster, "/", node, NULL);
     g_autofree char *digest = g_compute_checksum_for_string(G_CHECKSUM_SHA256, text, -1);
     return g_strdup_printf("-%.12s", digest);
@@ -157,7 +157,7 @@ void recovery_mark_plan(const Agent *agent, json_t *params, const char *saved_na
 static gboolean put_mark(BackupStore *store, const PlannedMark *mark, const Job *job,
                          GError **error)
 {
-    g_autoptr(Backup) present = backup_find_last(store, mark->group);
+    g_autoptr(Backup) present = backup_find_last(store, mark->group, NULL, NULL);
     if (present)
         return TRUE;
 
