@@ -1,5 +1,6 @@
 #include "agent/backup/foreign.h"
 
+#include "agent/guest/inventory/identity.h"
 #include "agent/rpc/roles.h"
 #include "agent/store/document.h"
 #include "agent/store/guest_record.h"
@@ -46,9 +47,10 @@ json_t *backup_claims_read(const Agent *agent, const char *guest)
     g_autofree char *path = format_adoptions_path(agent->store);
     g_autoptr(json_t) adopted = document_read(agent->store, path, NULL);
     g_autoptr(json_t) identities = read_identities(agent, guest);
+    g_autoptr(json_t) doubted = guest ? NULL : guest_identity_list_doubted(agent->guests);
 
-    return backup_claims_json(
-        &(BackupClaims){.cluster = cluster, .identities = identities, .adopted = adopted});
+    return backup_claims_json(&(BackupClaims){
+        .cluster = cluster, .identities = identities, .adopted = adopted, .doubted = doubted});
 }
 
 guint64 backup_adoptions_get_revision(const Agent *agent)

@@ -21,8 +21,10 @@
 /* What makes a backup this cluster's. cluster: BackupInfo.cluster of its new backups. A single
  * node keeps that when it founds a cluster, and gets another when it joins or leaves one; its
  * guests keep their identities. identities: by guest ID. adopted: the document above.
+ * doubted: the IDs of guests whose backups nothing prunes (guest/inventory/identity.h).
  * `claims` is any object with these members, such as a task's parameters. */
-#define BACKUP_CLAIMS(X) X(STRING, cluster) X(JSON, identities) X(JSON, adopted)
+#define BACKUP_CLAIMS(X)                                                                       \
+    X(STRING, cluster) X(JSON, identities) X(JSON, adopted) X(JSON, doubted)
 WIRE_STRUCT(BackupClaims, backup_claims, BACKUP_CLAIMS)
 
 /* Returns BackupClaims.cluster (g_free). */

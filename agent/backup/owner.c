@@ -36,6 +36,8 @@ static void add_owner(json_t *owners, const Agent *agent, const StoreDocument *d
                                .node = record.node,
                                .name = record.name,
                                .identity = record.identity,
+                               .interim_identity =
+                                   guest_sighting(record.sighting).interim_identity,
                                .native = record.native,
                                .definition = definition,
                                .created = (gint64)wire_get_number(content, "created", 0)};
@@ -76,6 +78,8 @@ json_t *backup_owners_find_by_name(const json_t *owners, const char *name)
 static gboolean owns(const BackupOwner *guest, const BackupOrigin *origin)
 {
     if (origin->identity && g_strcmp0(origin->identity, guest->identity) == 0)
+        return TRUE;
+    if (origin->identity && g_strcmp0(origin->identity, guest->interim_identity) == 0)
         return TRUE;
     if (!origin->uuid)
         return FALSE;

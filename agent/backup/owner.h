@@ -17,7 +17,9 @@
 #define BACKUP_OWNER(X)                                                                        \
     X(STRING, id)                                                                              \
     X(TEXT, node)                                                                              \
-    X(TEXT, name) X(STRING, identity) X(TEXT, native) X(TEXT, definition) X(INTEGER, created)
+    X(TEXT, name)                                                                              \
+    X(STRING, identity) X(TEXT, native) X(TEXT, definition) X(INTEGER, created)                \
+        X(STRING, interim_identity)
 WIRE_STRUCT(BackupOwner, backup_owner, BACKUP_OWNER)
 
 /* What a backup records of its guest. Borrowed; all but the group may be NULL. */

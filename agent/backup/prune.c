@@ -71,6 +71,9 @@ static void plan_guest_backup_retention(const json_t *claims, const PruneKeep *k
                       "kept", reason[i] != NULL, "why", wire_json_string_new(reason[i]));
         if (backup_is_foreign(claims, backup))
             keep_as_foreign(row, backup);
+        else if (wire_array_has(backup_claims(claims).doubted,
+                                backup_group_guest_id(backup->group)))
+            backup_prune_mark_kept(row, "identity in doubt");
         else if (!reason[i] && backup->locked_until)
             keep_while_locked(row, backup);
         else if (!reason[i] && !backup_holds_check_removal(backup->name, NULL))
