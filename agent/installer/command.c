@@ -1,6 +1,7 @@
 #include "agent/installer/command.h"
 
 #include "agent/installer/installation.h"
+#include "agent/installer/pools.h"
 #include "backend/base/directory.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
@@ -40,6 +41,7 @@ static void installation_clear(Installation *self)
 {
     conf_node_free(self->answers);
     json_decref(self->devices);
+    json_decref(self->pools);
     g_free(self->interfaces);
     g_free(self->fstab);
     for (int i = 0; i < PARTITION_END; i++)
@@ -94,7 +96,7 @@ static gboolean check_plan(Installation *self, GError **error)
 static void print_plan(const Installation *self)
 {
     g_autoptr(GString) plan = g_string_new(NULL);
-    installer_disks_describe(&self->chosen, self->devices, plan);
+    installer_disks_describe(&self->chosen, self->devices, self->pools, plan);
     installer_describe_settings(self, plan);
     fputs(plan->str, stdout);
 }
@@ -158,8 +160,16 @@ static gboolean check_single_medium(GError **error)
     return TRUE;
 }
 
+/* After a stop: the plan for the disks if they were chosen, or else their list. */
 static void print_disks(const Installation *self)
 {
+    if (self->pools) {
+        g_autoptr(GString) plan = g_string_new("The plan was:\n");
+        installer_disks_describe(&self->chosen, self->devices, self->pools, plan);
+        fputs(plan->str, stdout);
+        return;
+    }
+
     g_autoptr(json_t) items = installer_disks_list(self->devices);
     JSON_EACH (item, items) {
         const char *content = wire_get_string(item, "note", "");
@@ -190,6 +200,12 @@ static gboolean plan_from_answers(Installation *self, GError **error)
 
     if (!installer_disks_from_answers(&self->chosen, self->devices, self->answers, error))
         return FALSE;
+
+    self->pools = installer_pools_read(self->devices);
+    if (!installer_disks_check_damage(&self->chosen, self->devices, self->pools, self->answers,
+                                      error))
+        return FALSE;
+
     if (!installer_apply_answers(self, error))
         return FALSE;
     return check_plan(self, error);
@@ -260,7 +276,7 @@ static gboolean dispatch(Installation *self, int argc, char **argv, GError **err
         return install_unattended(self, error);
     if (argc == 2 && g_str_equal(verb, "disks"))
         return list_disks(self, error);
-    if (argc < 4 || !text_is_any(verb, "plan", "write"))
+    if (argc < 4 || !text_is_any(verb, "plan", "check", "write"))
         return wire_fail(error, WIRE_ERROR_PARAMS,
                          "this is a helper: use 'gantry installer run'");
 
@@ -268,6 +284,11 @@ static gboolean dispatch(Installation *self, int argc, char **argv, GError **err
         return FALSE;
     if (g_str_equal(verb, "write"))
         return write_disks(self, error);
+
+    self->pools = installer_pools_read(self->devices);
+    if (g_str_equal(verb, "check"))
+        return installer_disks_check_damage(&self->chosen, self->devices, self->pools, NULL,
+                                            error);
 
     print_plan(self);
     return TRUE;

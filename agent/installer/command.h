@@ -3,6 +3,7 @@
  *     unattended                 installs as the medium's answers say
  *     disks                      checks the settings, and prints installer_disks_list() as JSON
  *     plan ROOT_SIZE DISK...     prints the plan; a size of 0 is the default
+ *     check ROOT_SIZE DISK...    fails if the plan damages a disk that is not named
  *     write ROOT_SIZE DISK...    installs, and prints a line for each step and warning
  *     first-boot                 completes the installation, on the new node
  *

@@ -1,5 +1,6 @@
 #include "agent/installer/disks.h"
 
+#include "agent/installer/pools.h"
 #include "backend/base/error.h"
 #include "backend/base/size.h"
 #include "backend/base/text.h"
@@ -185,12 +186,9 @@ static gboolean is_chosen(const InstallerDisks *chosen, BlockDevice disk)
     return FALSE;
 }
 
-gboolean installer_disks_add(InstallerDisks *chosen, const json_t *devices, const char *name,
-                             GError **error)
+static gboolean find_disk(const json_t *devices, const char *name, BlockDevice *match,
+                          GError **error)
 {
-    if (chosen->count == INSTALLER_DISKS_MAX)
-        return wire_fail(error, WIRE_ERROR_PARAMS, "choose one disk, or two for a mirror");
-
     g_autoptr(GString) names = g_string_new(NULL);
     BlockDevice found = block_device(NULL);
     guint count = 0;
@@ -209,6 +207,20 @@ gboolean installer_disks_add(InstallerDisks *chosen, const json_t *devices, cons
                          "\"%s\" matches %u disks (%s): give a whole serial number, or a name "
                          "in /dev/disk/by-path",
                          name, count, names->str);
+
+    *match = found;
+    return TRUE;
+}
+
+gboolean installer_disks_add(InstallerDisks *chosen, const json_t *devices, const char *name,
+                             GError **error)
+{
+    if (chosen->count == INSTALLER_DISKS_MAX)
+        return wire_fail(error, WIRE_ERROR_PARAMS, "choose one disk, or two for a mirror");
+
+    BlockDevice found;
+    if (!find_disk(devices, name, &found, error))
+        return FALSE;
 
     const char *refusal = find_refusal(found);
     if (refusal)
@@ -315,9 +327,9 @@ static gboolean is_in_pool(BlockDevice device, const json_t *members)
 }
 
 gboolean installer_disks_check_group(const InstallerDisks *chosen, const json_t *devices,
-                                     const json_t *pools, GError **error)
+                                     const json_t *groups, GError **error)
 {
-    WIRE_EACH (disk_pool_item, pool, pools) {
+    WIRE_EACH (disk_pool_item, pool, groups) {
         if (!g_str_equal(pool.kind, "lvm") || !g_str_equal(pool.pool, INSTALLER_GROUP))
             continue;
 
@@ -339,6 +351,73 @@ const char *installer_disks_find_installation(const json_t *devices)
     return NULL;
 }
 
+/* ---- pools that lose a disk ---- */
+
+static gboolean loses_disk(const InstallerDisks *chosen, InstallerPool pool)
+{
+    for (guint i = 0; i < chosen->count; i++)
+        if (wire_array_has(pool.disks.items, chosen->disks[i].kname))
+            return TRUE;
+    return FALSE;
+}
+
+/* Returns the pools (g_free) that another disk shares with the chosen ones, or NULL. */
+static char *describe_damage(const InstallerDisks *chosen, const json_t *pools,
+                             BlockDevice disk)
+{
+    if (is_chosen(chosen, disk))
+        return NULL;
+
+    g_autoptr(GString) titles = g_string_new(NULL);
+    WIRE_EACH (installer_pool, pool, pools)
+        if (loses_disk(chosen, pool) && wire_array_has(pool.disks.items, disk.kname))
+            text_append_item(titles, " and ", "%s", pool.title);
+    return titles->len ? wire_text_sanitize(titles->str, -1, FALSE) : NULL;
+}
+
+static gboolean add_allowed_disks(json_t *allowed, const json_t *devices, const ConfNode *names,
+                                  GError **error)
+{
+    PTR_EACH (const ConfNode, name, names->children) {
+        g_autoptr(GError) failure = NULL;
+        BlockDevice disk;
+        if (!find_disk(devices, name->text, &disk, &failure))
+            return conf_node_fail(name, error, "disks.damage: %s", failure->message);
+        wire_array_add(allowed, disk.kname);
+    }
+    return TRUE;
+}
+
+gboolean installer_disks_check_damage(const InstallerDisks *chosen, const json_t *devices,
+                                      const json_t *pools, const ConfNode *answers,
+                                      GError **error)
+{
+    const ConfNode *section = answers ? conf_member(answers, "disks") : NULL;
+    g_autoptr(json_t) allowed = json_array();
+    if (section && !add_allowed_disks(allowed, devices, conf_member(section, "damage"), error))
+        return FALSE;
+
+    g_autoptr(GString) damaged = g_string_new(NULL);
+    WIRE_EACH (block_device, disk, devices) {
+        g_autofree char *shared = describe_damage(chosen, pools, disk);
+        if (shared && !wire_array_has(allowed, disk.kname))
+            text_append_item(damaged, ", ", "%s (%s)", disk.kname, shared);
+    }
+    if (!damaged->len)
+        return TRUE;
+
+    g_string_prepend(damaged, "erasing the chosen disks would also damage the data on ");
+    if (!section)
+        return wire_fail(error, WIRE_ERROR_CONFLICT,
+                         "%s: choose other disks, or confirm the plan without --yes",
+                         damaged->str);
+    return conf_node_fail(conf_member(section, "use"), error,
+                          "disks.use: %s: if nobody needs it, name those disks in disks.damage",
+                          damaged->str);
+}
+
+/* ---- the plan ---- */
+
 /* GPT's types for EFI and BIOS boot partitions. A DOS table needs neither to boot. */
 static gboolean may_boot(BlockDevice disk)
 {
@@ -357,14 +436,67 @@ static void append_disk(GString *plan, const char *fate, BlockDevice disk)
     g_string_append_printf(plan, "%-9s%s: %s\n", fate, hardware, refusal ? refusal : content);
 }
 
-void installer_disks_describe(const InstallerDisks *chosen, const json_t *devices,
-                              GString *plan)
+static void append_pool(GString *plan, InstallerPool pool)
+{
+    enum { WIDTH = 60 }; /* fits the console's dialog on a screen of 80 columns */
+    g_autoptr(GString) text = g_string_new(NULL);
+    STRINGS_EACH (disk, pool.disks)
+        text_append_item(text, ", ", "%s", disk);
+
+    g_autofree char *title = wire_text_sanitize(pool.title, -1, FALSE);
+    g_string_append_printf(plan, "LOSE     %s, on %s\n", title, text->str);
+    if (pool.guessed)
+        g_string_append(
+            plan, "         A member was not found, so each disk that could hide it counts.\n");
+    if (pool.unlisted)
+        g_string_append(plan,
+                        "         It may hold guests' volumes, which cannot be listed here.\n");
+
+    g_string_truncate(text, 0);
+    STRINGS_EACH (volume, pool.volumes) {
+        g_autofree char *name = wire_text_sanitize(volume, -1, FALSE);
+        if (text->len && text->len + strlen(name) > WIDTH) {
+            g_string_append_printf(plan, "         %s,\n", text->str);
+            g_string_truncate(text, 0);
+        }
+        text_append_item(text, ", ", "%s", name);
+    }
+    if (text->len)
+        g_string_append_printf(plan, "         %s\n", text->str);
+}
+
+static void append_losses(GString *plan, const InstallerDisks *chosen, const json_t *devices,
+                          const json_t *pools)
 {
     for (guint i = 0; i < chosen->count; i++)
         append_disk(plan, "ERASE", chosen->disks[i]);
 
+    const gsize undamaged = plan->len;
     WIRE_EACH (block_device, disk, devices) {
-        if (!is_drive(disk) || is_chosen(chosen, disk))
+        g_autofree char *shared = describe_damage(chosen, pools, disk);
+        if (!shared)
+            continue;
+
+        g_autofree char *hardware = describe_hardware(disk);
+        g_string_append_printf(plan, "DAMAGE   %s: part of %s\n", hardware, shared);
+    }
+    if (plan->len > undamaged)
+        g_string_append(
+            plan, "         Only data that is complete without the erased disks survives.\n");
+
+    WIRE_EACH (installer_pool, pool, pools)
+        if (loses_disk(chosen, pool))
+            append_pool(plan, pool);
+}
+
+void installer_disks_describe(const InstallerDisks *chosen, const json_t *devices,
+                              const json_t *pools, GString *plan)
+{
+    append_losses(plan, chosen, devices, pools);
+
+    WIRE_EACH (block_device, disk, devices) {
+        g_autofree char *shared = describe_damage(chosen, pools, disk);
+        if (!is_drive(disk) || is_chosen(chosen, disk) || shared)
             continue;
 
         append_disk(plan, "Keep", disk);

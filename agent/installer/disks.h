@@ -1,7 +1,7 @@
 /* installer/disks - chooses the disks of an installation, and divides them. Pure.
  *
- * `devices` and `pools` are those of backend/disk/devices.h and pools.h. Unlike a node, the
- * medium uses no array or volume group, so being in one does not protect a disk. */
+ * `devices` are those of backend/disk/devices.h, and `pools` those of installer/pools.h. Unlike
+ * a node, the medium uses no array or volume group, so being in one does not protect a disk. */
 #pragma once
 
 #include "backend/disk/devices.h"
@@ -34,12 +34,21 @@ gboolean installer_disks_divide(InstallerDisks *chosen, guint64 root_bytes, GErr
 gboolean installer_disks_from_answers(InstallerDisks *chosen, const json_t *devices,
                                       const ConfNode *answers, GError **error);
 
-/* Fails with WIRE_ERROR_CONFLICT if a disk that is kept has a volume group of our name. */
+/* Fails with WIRE_ERROR_CONFLICT if a disk that is kept has a volume group of our name.
+ * groups: from disk_pools_read(). */
 gboolean installer_disks_check_group(const InstallerDisks *chosen, const json_t *devices,
-                                     const json_t *pools, GError **error);
+                                     const json_t *groups, GError **error);
 /* Returns the name of a disk with a complete installation, borrowed, or NULL. */
 const char *installer_disks_find_installation(const json_t *devices);
 
-/* Appends the plan's lines: what is erased, made and kept. */
+/* For an installation whose plan nobody confirms. A disk is damaged if it shares a pool with a
+ * chosen one; whether the pool's redundancy would cover that is not known. Fails if there is
+ * such a disk that disks.damage of the answers does not name: with WIRE_ERROR_CONFIG, or with
+ * WIRE_ERROR_CONFLICT if answers is NULL. */
+gboolean installer_disks_check_damage(const InstallerDisks *chosen, const json_t *devices,
+                                      const json_t *pools, const ConfNode *answers,
+                                      GError **error);
+
+/* Appends the plan's lines: what is erased, damaged, lost, kept and made. */
 void installer_disks_describe(const InstallerDisks *chosen, const json_t *devices,
-                              GString *plan);
+                              const json_t *pools, GString *plan);

@@ -20,6 +20,7 @@ enum { PARTITION_BIOS = 1, PARTITION_EFI, PARTITION_ROOT, PARTITION_GUESTS, PART
 typedef struct {
     ConfNode *answers; /* NULL if a person installs */
     json_t *devices;
+    json_t *pools; /* of InstallerPool; read only for a plan */
     InstallerDisks chosen;
     char *interfaces; /* the text of the node's /etc/network/interfaces */
     const Job *job;

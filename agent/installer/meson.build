@@ -4,6 +4,7 @@ agent_sources += files(
   'disks.c',
   'first_boot.c',
   'network.c',
+  'pools.c',
   'settings.c',
   'system.c',
   'target.c',

@@ -40,6 +40,7 @@
 {"iscsiadm", "open-iscsi"},
 {"journalctl", "systemd"},
 {"loadkeys", "kbd"},
+{"losetup", "mount"},
 {"lsblk", "util-linux"},
 {"lvchange", "lvm2"},
 {"lvcreate", "lvm2"},

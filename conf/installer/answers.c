@@ -197,12 +197,14 @@ static const ConfEntry network_keys[] = {
     {NULL},
 };
 
+#define A_DISK                                                                                 \
+    .check = is_stable_disk_name,                                                              \
+    .expected = "a serial number, a WWN, or a name in /dev/disk/by-id or by-path "             \
+                "(the kernel's names change between boots)"
+
 static const ConfEntry disk_keys[] = {
-    {"use",
-     LIST_OF(.check = is_stable_disk_name,
-             .expected = "a serial number, a WWN, or a name in /dev/disk/by-id or by-path "
-                         "(the kernel's names change between boots)"),
-     .min = 1, .max = INSTALLER_DISKS_MAX},
+    {"use", LIST_OF(A_DISK), .min = 1, .max = INSTALLER_DISKS_MAX},
+    {"damage", LIST_OF(A_DISK), .max = 256},
     {"erase", CONF_BOOLEAN, .fallback = "false"},
     {"root_size", CONF_STRING, .check = is_root_size,
      .expected = "a size with its unit, at least " G_STRINGIFY(INSTALLER_ROOT_MIN_GIB) "G"},

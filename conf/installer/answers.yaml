@@ -25,6 +25,7 @@ disks:
   # Each must match exactly one disk; two make a mirror. Default: the only disk.
   use: [S4EVNX0N101, S4EVNX0N102]
   erase: false                  # true: the named disks need not be blank
+  # damage: [ZA1B2C3D]          # other disks whose pools may be lost with them
   root_size: 32G                # default: a quarter, 6G to 96G; guests get the rest
 
 apt:

@@ -77,6 +77,7 @@ static void test_bad_answer_names_its_line(void)
         BASE "network:\n  ports: ['52:54:00:12:34']",
         BASE "disks:\n  use: [/dev/sda]",
         BASE "disks:\n  use: []",
+        BASE "disks:\n  damage: [sdb]",
         BASE "network:\n  vlan: 1",
         BASE "disks:\n  erase: true",
         BASE "disks:\n  use: [A, B, C]",
@@ -203,7 +204,7 @@ static void test_mirror_fits_the_smaller_disk(void)
     g_assert_cmpint(chosen.guests_mib, <, (60 << 10) - INSTALLER_EFI_MIB);
 
     g_autoptr(GString) plan = g_string_new(NULL);
-    installer_disks_describe(&chosen, devices, plan);
+    installer_disks_describe(&chosen, devices, NULL, plan);
     g_assert_true(g_regex_match_simple("ERASE +sdb.*\nERASE +sdc", plan->str, 0, 0));
     g_assert_true(g_regex_match_simple("Keep +sdd.*photos", plan->str, 0, 0));
 }
@@ -271,6 +272,39 @@ static void test_earlier_installation_is_noticed(void)
     const InstallerDisks over = choose(devices, "disks: {use: [OLD], erase: true}", NULL);
     g_assert_false(installer_disks_check_group(&beside, devices, pools, NULL));
     g_assert_true(installer_disks_check_group(&over, devices, pools, NULL));
+}
+
+static void test_damage_needs_consent(void)
+{
+    static const struct {
+        const char *disks;
+        gboolean passes;
+    } cases[] = {
+        {"use: [SSD1]", FALSE},
+        {"use: [SSD1, SSD2]", FALSE},
+        {"use: [SSD1], damage: [DATA]", FALSE},
+        {"use: [SSD1], damage: ['*']", FALSE},
+        {"use: [SSD1], damage: [SSD2, DATA]", TRUE},
+        {"use: [SSD1, SSD2], damage: [DATA]", TRUE},
+        {"use: [SPARE]", TRUE},
+        {"use: [SPARE], damage: [ABSENT]", FALSE},
+    };
+    g_autoptr(json_t) devices = make_server();
+    g_autoptr(json_t) pools =
+        json_pack("[{s:s,s:[s,s,s]}]", "title", "ZFS pool tank", "disks", "sdb", "sdc", "sdd");
+    add_disk(devices, "sde", "SPARE", 100);
+
+    for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
+        g_autofree char *text = g_strdup_printf("disks: {%s, erase: true}", cases[i].disks);
+        g_autoptr(ConfNode) answers = parse(text);
+        const InstallerDisks chosen = choose(devices, text, NULL);
+
+        g_autoptr(GError) error = NULL;
+        g_assert_cmpint(installer_disks_check_damage(&chosen, devices, pools, answers, &error),
+                        ==, cases[i].passes);
+        if (!cases[i].passes)
+            assert_names_line(error, 3);
+    }
 }
 
 /* ---- network ---- */
@@ -381,6 +415,7 @@ int main(int argc, char **argv)
     g_test_add_func("/installer/swapped-disk-loses-its-id", test_swapped_disk_loses_its_id);
     g_test_add_func("/installer/earlier-installation-is-noticed",
                     test_earlier_installation_is_noticed);
+    g_test_add_func("/installer/damage-needs-consent", test_damage_needs_consent);
     g_test_add_func("/installer/network", test_network);
     g_test_add_func("/installer/doubtful-port-stops", test_doubtful_port_stops);
     g_test_add_func("/installer/released-answers", test_released_answers);

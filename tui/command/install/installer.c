@@ -5,6 +5,7 @@
 #include "backend/base/subprocess.h"
 #include "conf/installer/answers.h"
 #include "conf/installer/medium.h"
+#include "tui/command/extra_parameters.h"
 #include "tui/command/steps.h"
 #include "tui/connection/target.h"
 #include "tui/prompt/ask.h"
@@ -187,11 +188,13 @@ static gboolean confirm_plan(const CommandContext *cmd, Choice *choice, GError *
 
     for (;;) {
         command_print_prose(cmd, "%s", plan->str);
+        if (confirm_arguments(cmd->params).yes && !prompts_are_shown_in_tui_dialog())
+            return run_helper("check", choice, NULL, error);
         if (!prompts_are_shown_in_tui_dialog())
             return command_ask_to_continue(cmd, "changed", error);
 
-        const AskAnswer answer =
-            ask_yes_no_or_change("All data on the disks marked ERASE is lost. Install?", TRUE);
+        const AskAnswer answer = ask_yes_no_or_change(
+            "The data marked ERASE, LOSE or DAMAGE is lost. Install?", TRUE);
         if (answer == ASK_YES)
             return TRUE;
         if (answer == ASK_NO)
