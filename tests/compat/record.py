@@ -21,11 +21,13 @@ sys.path.insert(0, str(HERE.parent / "e2e"))
 import bucket  # noqa: E402
 import lib  # noqa: E402
 import live_restore  # noqa: E402
+import releases  # noqa: E402
 import script  # noqa: E402
 import states  # noqa: E402
 from answers import APP_IMAGE, EMPTY_BUSYBOX, NODES, REFILL_BUSYBOX, ask, fields, must  # noqa: E402
 
 lib.LAB_COMMAND = f"{TREE}/tests/lab/lab"
+releases.lend_tools(TREE)
 
 BY_HAND = r"""
 vm() {

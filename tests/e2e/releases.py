@@ -3,6 +3,7 @@ import contextlib
 import fcntl
 import os
 import pathlib
+import shlex
 import subprocess
 
 import lib
@@ -43,3 +44,13 @@ def build(commit):
     with contextlib.suppress(FileExistsError):  # the lab looks for pvesh there
         (directory / "agent/proxmox").symlink_to("api")
     return directory
+
+
+def lend_tools(tree):
+    """The labs up to 0.4.0 expect busybox and ifupdown2 on the machine. Gives them the unpacked ones instead."""
+    unpacked = subprocess.check_output([f"{lib.HERE}/../lib/unpack"], text=True).strip()
+    os.environ["PATH"] = f"{unpacked}/usr/bin:{os.environ['PATH']}"
+    script = pathlib.Path(tree) / "tests/lab/lib/node-init"
+    copy = f'cp -a --remove-destination {shlex.quote(unpacked)}/* "$R"'
+    if "unpacked" not in script.read_text():
+        script.write_text(script.read_text().replace("\nmake_root\n", f"\nmake_root\n{copy}\n"))

@@ -11,7 +11,7 @@ import subprocess
 import sys
 
 import lib
-from releases import COMMITS, SETTING, source
+from releases import COMMITS, SETTING, lend_tools, source
 
 sys.path.insert(0, str(pathlib.Path(lib.HERE).parent / "compat"))
 from answers import Exceptions  # noqa: E402
@@ -64,6 +64,7 @@ def test(_lab):
     if not old_place.exists():
         old_place.symlink_to("proxmox")
     for release in sys.argv[1:2] or TESTS:
+        lend_tools(source(COMMITS[release]))
         for name in sys.argv[2:] or TESTS[release].split():
             run_test(release, name, exceptions)
 
