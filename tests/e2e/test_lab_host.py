@@ -15,7 +15,8 @@ package() { # NAME [FIELD], with a service that is enabled as debhelper does it
     printf '%s\n' [Service] ExecStart=/bin/true [Install] WantedBy=multi-user.target >$1/lib/systemd/system/$1.service
     printf '%s\n' '#!/bin/sh' '### BEGIN INIT INFO' "# Provides: $1" '# Default-Start: 2 3 4 5' \
         '# Default-Stop: 0 1 6' '### END INIT INFO' >$1/etc/init.d/$1
-    printf '%s\n' '#!/bin/sh' "deb-systemd-helper enable $1.service" "update-rc.d $1 defaults" >$1/DEBIAN/postinst
+    printf '%s\n' '#!/bin/sh' "deb-systemd-helper enable $1.service" "update-rc.d $1 defaults" \
+        "/usr/sbin/policy-rc.d $1 start; echo \$? >/tmp/policy" >$1/DEBIAN/postinst
     chmod 755 $1/DEBIAN/postinst $1/etc/init.d/$1
     dpkg-deb -b $1
 }
@@ -39,7 +40,10 @@ def is_enabled(lab, service):
 
 
 def services(lab):
+    lab.run("install", "/bin/true", "/usr/sbin/policy-rc.d")
     succeeds("a package is installed", install(lab, "wanted"))
+    same("and may not start its service", "101", lab.run("cat", "/tmp/policy").strip())
+    succeeds("the machine has its own policy back", lab.try_run("cmp", "/bin/true", "/usr/sbin/policy-rc.d"))
     same("with its dependency", True, is_installed(lab, "needed"))
     same("only the machine's own service is enabled", ["mine"],
          [name for name in ("mine", "wanted", "needed") if is_enabled(lab, name)])

@@ -67,20 +67,20 @@ packages_disable_services() {
 
 # packages_add PACKAGE...: removes nothing, and starts no service, now or at the next boot
 packages_add() (
-    policy=/usr/sbin/policy-rc.d own_policy=false before=$(packages_configured)
+    policy=/usr/sbin/policy-rc.d before=$(packages_configured)
     # shellcheck disable=SC2317 # called by the trap, also when apt has failed half-way
     clean_up() {
         mapfile -t added < <(packages_configured | comm -13 <(echo "$before") -)
         packages_disable_services "${added[@]}"
-        if $own_policy; then rm -f $policy; fi
+        if grep -qs gantry $policy; then rm $policy; fi
+        if [ -e $policy.saved-by-gantry ]; then mv $policy.saved-by-gantry $policy; fi
     }
     trap clean_up EXIT
 
-    if [ ! -e $policy ]; then
-        own_policy=true
-        printf '#!/bin/sh\nexit 101\n' >$policy
-        chmod 755 $policy
-    fi
+    # The machine's own policy may allow starts. If a killed run has saved it already, that copy is the one to keep.
+    if [ -e $policy ] && ! grep -q gantry $policy; then mv $policy $policy.saved-by-gantry; fi
+    printf '#!/bin/sh\n# gantry: no service starts while the lab is installed\nexit 101\n' >$policy
+    chmod 755 $policy
     DEBIAN_FRONTEND=noninteractive apt-get -qq -y --no-remove --no-install-recommends -o DPkg::Lock::Timeout=300 install "$@"
 )
 
