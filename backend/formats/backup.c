@@ -86,20 +86,29 @@ gboolean backup_source_read_nvram_tpm(RestoreSource *source, GError **error)
            read_optional_blob(reader, GUEST_BACKUP_TPM, &source->tpm, error);
 }
 
+/* Reads all indexes first. Another cluster may prune the backup meanwhile, which deletes its
+ * indexes at once, but no chunk while the reader is open. */
 static gboolean restore_disk_images(RestoreSource *source, const RestoreSourceRead *read,
                                     GError **error)
 {
     if (!backup_source_read_nvram_tpm(source, error))
         return FALSE;
 
-    for (const RestoreSourceTarget *target = read->targets;
-         target < read->targets + read->count; target++) {
-        g_autoptr(BackupIndex) index =
-            backup_source_read_image_index(source, target->disk, error);
-        if (!index || !disk_restore(target->image, backup_source_get_reader(source)->session,
-                                    index, read->salvage, error))
+    g_autoptr(GPtrArray) indexes =
+        g_ptr_array_new_with_free_func((GDestroyNotify)backup_index_free);
+    for (guint i = 0; i < read->count; i++) {
+        BackupIndex *index =
+            backup_source_read_image_index(source, read->targets[i].disk, error);
+        if (!index)
             return FALSE;
+        g_ptr_array_add(indexes, index);
     }
+
+    BackupSession *session = backup_source_get_reader(source)->session;
+    for (guint i = 0; i < read->count; i++)
+        if (!disk_restore(read->targets[i].image, session, indexes->pdata[i], read->salvage,
+                          error))
+            return FALSE;
     return TRUE;
 }
 

@@ -220,6 +220,22 @@ def copies(lab):
     same("and prunes only its own", {stale, *newer}, set(far.rows()))
 
 
+def pruned_during_a_restore(lab):
+    old, new = sites(lab, 300, directory("rehearsed"))
+    old.create("wide")
+    result_of(old.rpc.task("guest.disk_resize", guest="wide", disk="sda", size=12 * MIB))
+    result_of(old.rpc.task("guest.disk_add", guest="wide", size=MIB))
+    content = buckets.scribble(lab, old.rpc, "wide", 3, 4096)
+    backup = old.back_up()
+
+    task = new.call("backup.restore", backup=backup, to="local", number=300, bandwidth=1)["task"]
+    lib.until(lambda: new.rpc.call("task.show", task=task)["progress"], "the first disk is being copied")
+    old.call("backup.delete", backup=backup)
+    old.run("backup.clean")
+    result_of(new.rpc.call("task.wait", task=task))
+    same("a restore outlasts the other cluster's deletion", content, buckets.disk_sum(lab, new.rpc, "300", "node2"))
+
+
 def forming_a_cluster(lab):
     """Comes last: the nodes stay one cluster."""
     founder, joiner = sites(lab, 270, directory("joint"))
@@ -238,4 +254,4 @@ def forming_a_cluster(lab):
 
 
 lib.run_cases([in_a_directory, as_archives, two_guests_with_one_number, recovery_names_omissions, copies, on_a_server,
-               increments, in_a_bucket, forming_a_cluster], nodes=2, prepare=media)
+               increments, in_a_bucket, pruned_during_a_restore, forming_a_cluster], nodes=2, prepare=media)
