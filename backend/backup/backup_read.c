@@ -168,7 +168,8 @@ gboolean backup_is_damaged(const Backup *backup)
 
 const char *backup_get_state_name(const Backup *backup)
 {
-    if (backup->unreadable)
+    const json_t *verified = get_manifest_unprotected_field(backup->manifest, "verify_state");
+    if (backup->unreadable || wire_get_boolean(verified, "unreadable", FALSE))
         return "unreadable";
     if (backup_is_damaged(backup))
         return "damaged";

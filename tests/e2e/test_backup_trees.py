@@ -188,7 +188,7 @@ def read_errors(lab, rpc):
     refused("a chunk that can't be read fails the verification", "failed", "1 chunks cannot be read, 0 are damaged",
             rpc,
             "backup.verify", storage="rotting")
-    same("its backup is not relied on, and it stays put", ("damaged", chunk), (state(), lab.sh("ls $1*", chunk)))
+    same("its backup is not relied on, and it stays put", ("unreadable", chunk), (state(), lab.sh("ls $1*", chunk)))
     lab.run("python3", "-c", ROT)
     done("when the fault has passed, all is well", rpc, "backup.verify", storage="rotting")
     same("with the backup too", "good", state())

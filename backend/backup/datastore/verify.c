@@ -5,9 +5,9 @@
  * chunks. Memory use grows only with the amount of damage.
  *
  * Only data that was read can prove damage. A chunk that cannot be read (EIO: a bad sector, a
- * btrfs or ZFS checksum error, or a loose cable) stays in place; its backups count as damaged
- * until a later run can read it, or new backups would go on referring to it. Any other error
- * says nothing about the file, and marks nothing.
+ * btrfs or ZFS checksum error, or a loose cable) stays in place. Its backups fail the
+ * verification, or new backups would go on referring to it, but as unreadable: nobody should
+ * delete them as damaged. Any other error says nothing about the file, and marks nothing.
  *
  * A chunk does not record its key, so an encrypted chunk is tried with every key. If none fits
  * but its checksum is correct, the chunk is remembered: it is damaged only if it is referenced
@@ -35,10 +35,12 @@ typedef struct {
     const char *node;
     const Job *job;
     guint8 *data;
-    GHashTable *unopened; /* names of the encrypted chunks that no key has decrypted */
-    GHashTable *unusable; /* names of unusable chunks that were left in place */
-    GHashTable *damaged;  /* names of the damaged chunks */
-    GHashTable *suspects; /* borrowed digests of the only chunks to check; NULL: all */
+    GHashTable *unopened;   /* names of the encrypted chunks that no key has decrypted */
+    GHashTable *unusable;   /* names of damaged chunks that were left in place */
+    GHashTable *unread;     /* names of the chunks with I/O errors */
+    GHashTable *damaged;    /* names of the damaged chunks */
+    GHashTable *suspects;   /* borrowed digests of the only chunks to check; NULL: all */
+    guint unread_in_backup; /* counted by find_damaged_files() */
     VerifyStats stats;
 } VerifyState;
 
@@ -51,6 +53,7 @@ static VerifyState verify_state_new(BackupStore *store, const char *node, const 
         .data = g_malloc(CHUNK_MAX),
         .unopened = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL),
         .unusable = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL),
+        .unread = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL),
         .damaged = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL),
     };
 }
@@ -60,6 +63,7 @@ static void verify_state_clear(VerifyState *verify)
     g_free(verify->data);
     g_hash_table_unref(verify->unopened);
     g_hash_table_unref(verify->unusable);
+    g_hash_table_unref(verify->unread);
     g_hash_table_unref(verify->damaged);
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(VerifyState, verify_state_clear)
@@ -141,7 +145,7 @@ static gboolean verify_chunk(VerifyState *verify, const char *name, GError **err
         return wire_pass(error, &failure);
 
     verify->stats.unreadable_chunks++;
-    g_hash_table_add(verify->unusable, g_strdup(name));
+    g_hash_table_add(verify->unread, g_strdup(name));
     job_log(verify->job, "%s", failure->message);
     return TRUE;
 }
@@ -177,7 +181,7 @@ static gboolean verify_chunks(VerifyState *verify, GError **error)
 
 /* ---- backups ---- */
 
-/* Adds to *missing if a restore would fail at that chunk. */
+/* Adds to *missing if that chunk is missing or corrupt. */
 static gboolean count_chunk_if_missing(VerifyState *verify, const BackupIndex *index,
                                        guint position, guint *missing, GError **error)
 {
@@ -187,11 +191,17 @@ static gboolean count_chunk_if_missing(VerifyState *verify, const BackupIndex *i
 
     char name[CHUNK_DIGEST_TEXT];
     chunk_digest_to_hex(digest, name);
+    if (g_hash_table_contains(verify->unread, name)) {
+        verify->unread_in_backup++;
+        return TRUE;
+    }
+
     g_autofree char *path = chunk_relative_path(name);
     if (faccessat(store_as_datastore(verify->store)->chunks, path, F_OK, AT_SYMLINK_NOFOLLOW) !=
         0) {
-        if (datastore_error_code(errno) == WIRE_ERROR_UNAVAILABLE)
-            return wire_fail_errno(error, WIRE_ERROR_UNAVAILABLE, "can't read %s", path);
+        const WireErrorCode code = datastore_error_code(errno);
+        if (code == WIRE_ERROR_UNAVAILABLE || code == WIRE_ERROR_STORAGE)
+            return wire_fail_errno(error, code, "can't read %s", path);
         if (datastore_chunk_is_quarantined(store_as_datastore(verify->store), path))
             g_hash_table_add(verify->damaged, g_strdup(name));
         ++*missing;
@@ -226,8 +236,8 @@ static gboolean verify_file(VerifyState *verify, const BackupReader *reader, con
             return FALSE;
     if (missing > 0)
         return wire_fail(error, WIRE_ERROR_PARSE,
-                         "%u of %u chunks of %s are damaged, missing or unreadable", missing,
-                         index->count, name);
+                         "%u of %u chunks of %s are damaged or missing", missing, index->count,
+                         name);
     return TRUE;
 }
 
@@ -269,6 +279,7 @@ static gboolean find_damaged_files(VerifyState *verify, const char *name, GPtrAr
 
     backup_damage_unwatch(reader->session); /* or it would start another verification */
     verify->stats.locked += backup_reader_lacks_key(reader);
+    verify->unread_in_backup = 0;
 
     WIRE_EACH (manifest_file, file, backup_manifest(reader->manifest).files) {
         if (verify_file(verify, reader, file.filename, &failure))
@@ -300,17 +311,25 @@ static gboolean verify_backup(VerifyState *verify, const Backup *backup, GError 
     if (!find_damaged_files(verify, backup->name, damage, &failure))
         return skip_unread_backup(verify, backup->name, &failure, error);
 
+    const gboolean is_unreadable = damage->len == 0 && verify->unread_in_backup > 0;
+    const gboolean has_failed = damage->len > 0 || is_unreadable;
+    g_autoptr(json_t) state = build_pbs_verify_state_json(verify, has_failed ? "failed" : "ok");
+    if (is_unreadable) {
+        json_object_set_new(state, "unreadable", json_true());
+        job_log(verify->job, "backup %s needs %u chunks that can't be read", backup->name,
+                verify->unread_in_backup);
+    }
+
     if (backup->manifest &&
-        !datastore_set_manifest_field(
-            verify->store, backup->name, "verify_state",
-            build_pbs_verify_state_json(verify, damage->len ? "failed" : "ok"), &failure)) {
+        !datastore_set_manifest_field(verify->store, backup->name, "verify_state",
+                                      json_incref(state), &failure)) {
         if (wire_error_code(failure) == WIRE_ERROR_NOT_FOUND)
             return TRUE; /* deleted during verification */
         job_log(verify->job, "%s", failure->message);
     }
 
     verify->stats.backups += backup->manifest != NULL;
-    verify->stats.damaged_backups += damage->len > 0;
+    verify->stats.damaged_backups += has_failed;
     PTR_EACH (const char, reason, damage)
         job_log(verify->job, "backup %s is damaged: %s", backup->name, reason);
     return TRUE;

@@ -637,11 +637,14 @@ static void load_backups(PendingAction *pending, const WireParameter *row, const
         if (backup.other_cluster)
             mark = " (other cluster)";
 
+        g_autofree char *state = g_str_equal(backup.state, "good")
+                                     ? g_strdup("")
+                                     : g_strconcat(backup.state, "; ", NULL);
+
         json_t *entry =
             add_choice(pending, row->name, backup.id, NULL,
-                       g_strdup_printf("%s%s%s on %s",
-                                       g_str_equal(backup.state, "damaged") ? "damaged; " : "",
-                                       WIRE_OR(backup, name, "it is"), mark, backup.storage));
+                       g_strdup_printf("%s%s%s on %s", state, WIRE_OR(backup, name, "it is"),
+                                       mark, backup.storage));
         json_object_set_new(entry, "with",
                             json_pack("{s:s*}", "storage", WIRE_OR(backup, storage, NULL)));
     }
