@@ -17,6 +17,7 @@
 #include "agent/task/agent_call.h"
 #include "backend/base/error.h"
 #include "backend/guest/backup/backup.h"
+#include "backend/guest/backup/restore.h"
 #include "backend/guest/disks.h"
 #include "backend/guest/migration/replicator.h"
 #include "backend/guest/spec/fields.h"
@@ -348,6 +349,11 @@ static void adapt_spec_for_clone(Clone *clone, GuestSpec *spec, GuestTransition 
 
     *parts = (GuestTransition){GUEST_OP_CLONE, spec, .facts = clone->facts};
     guest_carry_over_or_drop_settings(parts);
+
+    const GuestRestorer *restorer = creation->driver->saver->restorer;
+    if (restorer->warn_of_included_binds)
+        restorer->warn_of_included_binds(spec->definition, parts->warnings);
+
     clone->plan =
         guest_plan_log_warnings(guest_describe_hardware_changes(parts), creation->job);
 

@@ -567,7 +567,13 @@ static gboolean compute_restored_guest_spec(const RestoreState *restoring, GErro
         parts.circumstances |= GUEST_IF_IMPORTED;
     if (!present && !restore->same_macs && !restore->use && !restore->plan)
         parts.circumstances |= GUEST_IF_COPY;
+    const gboolean is_in_place =
+        present && g_strcmp0(restoring->spec->uuid, present->uuid) == 0;
     guest_carry_over_or_drop_settings(&parts);
+
+    const GuestRestorer *restorer = guest_driver_of(restoring->spec->kind)->saver->restorer;
+    if (whole && !is_in_place && restorer->warn_of_included_binds)
+        restorer->warn_of_included_binds(restoring->spec->definition, parts.warnings);
 
     choose_disks(restoring, parts.kept_disks);
     if (parts.circumstances & GUEST_IF_COPY)

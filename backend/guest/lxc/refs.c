@@ -14,6 +14,7 @@
 #include "backend/guest/lxc/spec/mounts.h"
 #include "backend/guest/refs_bridge.h"
 #include "backend/storage/filesystem/layer.h"
+#include "backend/wire/message.h"
 
 #include <errno.h>
 #include <string.h>
@@ -35,6 +36,8 @@ GStrv lxc_rootfs_parse_directories(const char *value)
 typedef struct {
     GuestRefs *refs;
     int included;
+    const char *file; /* the included file that is being read, or NULL */
+    json_t *warnings; /* for lxc_warn_of_included_binds(), else NULL */
 } ConfigScan;
 
 static void collect_paths_from_config_text(ConfigScan *scan, const char *text);
@@ -67,7 +70,10 @@ static void collect_paths_from_config_file(ConfigScan *scan, const char *path)
         return;
 
     g_autofree char *text = read_source_file(scan->refs, path);
+    const char *outer = scan->file;
+    scan->file = path;
     collect_paths_from_config_text(scan, text);
+    scan->file = outer;
 }
 
 /* lxc.include names a file, or a directory whose *.conf files are included. */
@@ -88,6 +94,31 @@ static void collect_paths_from_lxc_include(ConfigScan *scan, const char *path)
     }
 }
 
+static gboolean is_read_only(const FstabEntry *entry)
+{
+    return g_regex_match_simple("(^|,)ro(,|$)", entry->options, G_REGEX_RAW, 0);
+}
+
+static void warn_of_binds(const ConfigScan *scan, const char *file, const char *text)
+{
+    if (!scan->warnings || !file)
+        return;
+
+    g_autoptr(GPtrArray) entries = lxc_mounts_parse_entries(text);
+    PTR_EACH (const FstabEntry, entry, entries) {
+        if (is_read_only(entry) || !strstr(entry->options, "bind"))
+            continue;
+        if (g_regex_match_simple("^/(dev|proc|sys)(/|$)", entry->source, G_REGEX_RAW, 0))
+            continue; /* these hold no data, and LXC's own files bind some */
+
+        wire_array_add_printf(
+            scan->warnings,
+            "%s binds the node's %s, which is not copied: the original may write there too. "
+            "If both must not write there, name another file in the copy's configuration",
+            file, entry->source);
+    }
+}
+
 /* Adds fstab(5) lines: source, target and options such as lowerdir=/a. The source's whole tree
  * counts as used by the container, unless the mount is read-only (as in a backup container) or
  * the source is "/". */
@@ -96,9 +127,7 @@ static void add_paths_from_mount_entries(GuestRefs *refs, const char *text)
     g_autoptr(GPtrArray) entries = lxc_mounts_parse_entries(text);
     PTR_EACH (const FstabEntry, entry, entries) {
         const char *source = entry->source;
-        const gboolean read_only =
-            g_regex_match_simple("(^|,)ro(,|$)", entry->options, G_REGEX_RAW, 0);
-        if (!read_only && *source == '/' && source[strspn(source, "/")])
+        if (!is_read_only(entry) && *source == '/' && source[strspn(source, "/")])
             guest_refs_add_directory_tree(refs, source);
         else
             guest_refs_add_paths_from_text(refs, source);
@@ -108,10 +137,11 @@ static void add_paths_from_mount_entries(GuestRefs *refs, const char *text)
     }
 }
 
-static void add_paths_referenced_by_fstab(GuestRefs *refs, const char *path)
+static void add_paths_referenced_by_fstab(ConfigScan *scan, const char *path)
 {
-    g_autofree char *text = read_source_file(refs, path);
-    add_paths_from_mount_entries(refs, text);
+    g_autofree char *text = read_source_file(scan->refs, path);
+    add_paths_from_mount_entries(scan->refs, text);
+    warn_of_binds(scan, path, text);
 }
 
 static void collect_paths_from_setting(ConfigScan *scan, const char *key, const char *value)
@@ -124,6 +154,7 @@ static void collect_paths_from_setting(ConfigScan *scan, const char *key, const 
             guest_refs_mark_path_in_use(scan->refs, value);
     } else if (strcmp(key, "lxc.mount.entry") == 0) {
         add_paths_from_mount_entries(scan->refs, value);
+        warn_of_binds(scan, scan->file, value);
     } else if (g_str_has_prefix(key, "lxc.net.") && g_str_has_suffix(key, ".link")) {
         guest_refs_add_bridge(scan->refs, value);
     } else {
@@ -133,7 +164,7 @@ static void collect_paths_from_setting(ConfigScan *scan, const char *key, const 
     if (strcmp(key, "lxc.include") == 0)
         collect_paths_from_lxc_include(scan, value);
     if (text_is_any(key, "lxc.mount.fstab", "lxc.mount"))
-        add_paths_referenced_by_fstab(scan->refs, value);
+        add_paths_referenced_by_fstab(scan, value);
 }
 
 static void collect_paths_from_config_text(ConfigScan *scan, const char *text)
@@ -155,6 +186,13 @@ gboolean lxc_collect_paths_in_definition(const char *definition, GuestRefs *refs
 {
     collect_paths_from_config_text(&(ConfigScan){refs}, definition);
     return TRUE;
+}
+
+void lxc_warn_of_included_binds(const char *definition, json_t *warnings)
+{
+    g_autoptr(GuestRefs) refs = guest_refs_new_path_index(NULL);
+    (void)guest_refs_set_current_guest(refs, GUEST_KIND_CT, "", "the copy");
+    collect_paths_from_config_text(&(ConfigScan){refs, .warnings = warnings}, definition);
 }
 
 /* A root file system that is not a directory is local to one node. Of several directories, the

@@ -18,6 +18,9 @@ gboolean lxc_collect_paths_in_definition(const char *definition, GuestRefs *refs
 gboolean lxc_find_unreachable_disks(const GuestSettings *settings, const GuestRefs *here,
                                     const char *definition, GPtrArray *disks, GError **error);
 
+/* Implements GuestRestorer.warn_of_included_binds, for lxc.mount.fstab and lxc.include. */
+void lxc_warn_of_included_binds(const char *definition, json_t *warnings);
+
 /* Returns the directories in lxc.rootfs.path ("dir:/a", "overlay:/lower:/upper") as new
  * strings; none for NULL and for other backends (zfs:...). */
 GStrv lxc_rootfs_parse_directories(const char *value);

@@ -10,6 +10,7 @@
 #include "backend/guest/lxc/identity.h"
 #include "backend/guest/lxc/migration/check.h"
 #include "backend/guest/lxc/network.h"
+#include "backend/guest/lxc/refs.h"
 #include "backend/guest/lxc/root.h"
 #include "backend/guest/lxc/spec/config.h"
 #include "backend/guest/lxc/spec/spec.h"
@@ -421,6 +422,7 @@ const GuestRestorer guest_restorer_lxc = {
     .check = check_restore_target,
     .build_definition = build_container_config,
     .find_privilege = find_admin_only_config_key,
+    .warn_of_included_binds = lxc_warn_of_included_binds,
     .convert = set_restore_privilege_mode,
     .read_idmap = read_idmap,
     .define = define_container,
