@@ -12,7 +12,7 @@
  * A stamp tells a directory from every other that has had its path or its inode number on this
  * node. It is NULL if unknown. directory_stamp is that of the directory with the definition,
  * which stays when Gantry replaces the root. born: when that directory was made, in seconds
- * since 1970, or 0. copied: the definition is older than that, as after `cp -a`. */
+ * since 1970, or 0. copied: the definition or the root is older than that, as after `cp -a`. */
 #define GUEST_TRAITS(X)                                                                        \
     X(STRING, uuid)                                                                            \
     X(STRING, root)                                                                            \

@@ -2,6 +2,7 @@
 
 #include "backend/base/mounts.h"
 #include "backend/base/text.h"
+#include "backend/guest/lxc/rootfs.h"
 #include "backend/guest/lxc/spec/config.h"
 #include "backend/guest/lxc/spec/mounts.h"
 #include "backend/guest/spec/traits.h"
@@ -74,17 +75,28 @@ static char *read_stamp(const char *path, struct statx *status)
     if (!(status->stx_mask & STATX_BTIME) || !S_ISDIR(status->stx_mode))
         return NULL;
 
+    return g_strdup_printf("%" G_GUINT64_FORMAT ":%" G_GINT64_FORMAT, (guint64)status->stx_ino,
+                           to_nanoseconds(status->stx_btime));
+}
+
+/* The clones of a subvolume or dataset differ only in their file system's ID. That can change
+ * with the device or the kernel, so the stamp of the container's directory does without it. */
+static char *read_root_stamp(const char *path)
+{
+    struct statx status;
+    g_autofree char *stamp = read_stamp(path, &status);
+    if (!stamp)
+        return NULL;
+
     struct statfs system;
     if (statfs(path, &system) < 0)
         return NULL;
 
-    /* The clones of a subvolume or dataset differ in nothing else. */
     guint64 volume = 0;
     if (system.f_type == BTRFS_SUPER_MAGIC || system.f_type == ZFS_MAGIC)
         memcpy(&volume, &system.f_fsid, sizeof volume);
 
-    return g_strdup_printf("%" G_GUINT64_FORMAT ":%" G_GUINT64_FORMAT ":%" G_GINT64_FORMAT,
-                           volume, (guint64)status->stx_ino, to_nanoseconds(status->stx_btime));
+    return g_strdup_printf("%" G_GUINT64_FORMAT ":%s", volume, stamp);
 }
 
 static gboolean is_config_older(const char *native, struct statx_timestamp time)
@@ -97,6 +109,19 @@ static gboolean is_config_older(const char *native, struct statx_timestamp time)
     return to_nanoseconds(status.stx_mtime) < to_nanoseconds(time);
 }
 
+/* Templates and lxc-copy write a new container's name into its root. */
+static gboolean is_root_older(const char *path, struct statx_timestamp time)
+{
+    g_autoptr(LxcRootfs) root = lxc_rootfs_open(path, NULL);
+    if (!root)
+        return FALSE;
+
+    gint64 named = lxc_rootfs_get_mtime(root, "etc/hostname");
+    if (!named)
+        named = lxc_rootfs_get_mtime(root, "etc");
+    return named > 0 && named < to_nanoseconds(time) / 1000;
+}
+
 json_t *lxc_traits_read(const char *native, const char *config)
 {
     g_autoptr(json_t) parsed = lxc_traits_parse(config);
@@ -105,7 +130,7 @@ json_t *lxc_traits_read(const char *native, const char *config)
     struct statx status;
     g_autofree char *root_stamp = NULL;
     if (may_examine_root(traits.root))
-        root_stamp = read_stamp(traits.root, &status);
+        root_stamp = read_root_stamp(traits.root);
     traits.root_stamp = root_stamp;
 
     g_autofree char *directory_stamp = read_stamp(native, &status);
@@ -113,6 +138,8 @@ json_t *lxc_traits_read(const char *native, const char *config)
         traits.directory_stamp = directory_stamp;
         traits.born = status.stx_btime.tv_sec;
         traits.copied = is_config_older(native, status.stx_btime);
+        if (!traits.copied && !traits.uuid && root_stamp)
+            traits.copied = is_root_older(traits.root, status.stx_btime);
     }
     return guest_traits_json(&traits);
 }
