@@ -128,6 +128,12 @@ def move(lab):
     check("and only the later events", events and not events & earlier, events)
     same("and tasks", [stop["id"]], [task["id"] for task in blue.call("task.list")["tasks"] if task["object"] == guest])
 
+    # Records have whole seconds, so the second copy's are backdated.
+    for copy in "cp -p console.log copy", "sed -E 's/[0-9]{4}(-..-..T)/2001\\1/' console.log >copy":
+        lab.sh(f"cd /var/lib/lxc/chat && {copy} && mv copy console.log")
+        check(f"a log without its mark shows no more: {copy}",
+              "before" not in blue.call("guest.logs", guest=guest)["text"])
+
 
 def stored_by_0_4(lab):
     rpc = lab.rpc()

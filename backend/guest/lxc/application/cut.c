@@ -40,6 +40,25 @@ static guint64 find_later_record(int file, guint64 size, double since)
     return size;
 }
 
+static double to_seconds(struct statx_timestamp time)
+{
+    return (double)time.tv_sec + time.tv_nsec / 1e9;
+}
+
+/* A copy of an earlier log is a new file too, but has that one's records or time of change. */
+static gboolean was_begun_after(int file, const struct statx *status, double since)
+{
+    const double born = to_seconds(status->stx_btime);
+    if (!(status->stx_mask & STATX_BTIME) || born <= since)
+        return FALSE;
+    if (to_seconds(status->stx_mtime) < born)
+        return FALSE;
+
+    /* A record has whole seconds. */
+    const guint64 first = find_later_record(file, status->stx_size, 0);
+    return first == find_later_record(file, status->stx_size, since - 1);
+}
+
 /* Sets *mark in any case. Returns FALSE, with errno, if the file does not keep it. */
 static gboolean ensure_mark(int file, double since, Mark *mark)
 {
@@ -50,11 +69,10 @@ static gboolean ensure_mark(int file, double since, Mark *mark)
 
     *mark = (Mark){since, G_MAXUINT64};
     struct statx status;
-    if (statx(file, "", AT_EMPTY_PATH, STATX_SIZE | STATX_BTIME, &status) < 0)
+    if (statx(file, "", AT_EMPTY_PATH, STATX_SIZE | STATX_BTIME | STATX_MTIME, &status) < 0)
         return FALSE;
 
-    const double born = (double)status.stx_btime.tv_sec + status.stx_btime.tv_nsec / 1e9;
-    if ((status.stx_mask & STATX_BTIME) && born > since)
+    if (was_begun_after(file, &status, since))
         mark->offset = 0;
     else
         mark->offset = find_later_record(file, status.stx_size, since);
