@@ -92,6 +92,30 @@ static void list_logical_volumes(json_t *pool, const char *path)
         add_once(json_object_get(pool, "volumes"), g_strstrip(name));
 }
 
+/* Returns the value (g_free) of the tag with that prefix, or NULL. */
+static char *find_tag(const char *tags, const char *prefix)
+{
+    SPLIT_EACH (tag, tags, ",")
+        if (g_str_has_prefix(g_strstrip(tag), prefix))
+            return g_strdup(tag + strlen(prefix));
+    return NULL;
+}
+
+/* An OSD's data, database and log may be in different groups, and it needs them all. */
+static void add_osds(Survey *self, const json_t *group, const char *path)
+{
+    g_autofree char *rows = query_lvm("lvs", path, "lv_tags");
+    SPLIT_EACH (tags, rows, "\n") {
+        g_autofree char *uuid = find_tag(tags, "ceph.osd_fsid=");
+        g_autofree char *number = find_tag(tags, "ceph.osd_id=");
+        if (!uuid || !number)
+            continue;
+
+        json_t *osd = ensure_pool(self, "Ceph OSD", uuid, number);
+        add_all(json_object_get(osd, "uuids"), json_object_get(group, "uuids"));
+    }
+}
+
 static void read_physical_volume(Survey *self, const char *path, const char *uuid)
 {
     g_autofree char *rows = query_lvm("vgs", path, "vg_uuid,vg_name,pv_uuid");
@@ -110,8 +134,11 @@ static void read_physical_volume(Survey *self, const char *path, const char *uui
         pool = ensure_pool(self, "lvm", fields[0], fields[1]);
         add_once(json_object_get(pool, "uuids"), fields[2]);
     }
-    if (pool)
-        list_logical_volumes(pool, path);
+    if (!pool)
+        return;
+
+    list_logical_volumes(pool, path);
+    add_osds(self, pool, path);
 }
 
 /* ---- btrfs ---- */

@@ -133,6 +133,16 @@ def thin_pool_on_partition(lab):
     check_plan(lab, "and the disk of the partition", [second], [first], [], ["pve", "vm-100-disk-0"])
 
 
+def ceph(lab):
+    """ceph-volume makes a group of each disk, and ties an OSD's volumes together with tags."""
+    database, data, other = disks = machine(lab, 3)
+    for disk, osd in zip(disks, (7, 7, 8)):
+        make_group(lab, f"ceph-{disk}", disk)
+        lab.run("lvchange", "--devices", f"/dev/{disk}", "--driverloaded", "n", "--addtag", f"ceph.osd_id={osd}",
+                "--addtag", f"ceph.osd_fsid={uuid.UUID(int=osd)}", f"ceph-{disk}/vm-100-disk-0")
+    check_plan(lab, "an OSD is lost with its database", [database], [data], [other], ["OSD 7"])
+
+
 def btrfs(lab):
     first, second, other = machine(lab, 3)
     lab.sh("""set -e; mkfs.btrfs -q -L fast -d single /dev/$1 /dev/$2; mkfs.btrfs -q -L fast /dev/$3
@@ -192,5 +202,5 @@ def with_answers(lab):
               (signatures(lab, first), signatures(lab, second)) == ([], ["linux_raid_member"]), ended)
 
 
-lib.run_cases([volume_group, thin_pool_on_partition, btrfs, zfs, group_on_array, hidden_member, with_yes,
+lib.run_cases([volume_group, thin_pool_on_partition, ceph, btrfs, zfs, group_on_array, hidden_member, with_yes,
                with_answers], prepare=prepare)
