@@ -253,14 +253,12 @@ static void guard_shared_binds(GuestTransition *transition, GuestPartPolicy poli
         return;
 
     guest_binds_mark_copy(spec, transition->warnings);
+    if (transition->operation != GUEST_OP_CLONE)
+        return;
 
-    /* At the node's boot, a clone might start first and keep the original down. */
-    if (transition->operation == GUEST_OP_CLONE && spec->onboot &&
-        guest_binds_hold_data(spec)) {
-        GUEST_SET(spec, onboot, false);
-        wire_array_add(transition->warnings,
-                       "the clone does not start at boot, since it has the original's data");
-    }
+    const char *warning = guest_binds_drop_onboot(spec, NULL);
+    if (warning)
+        wire_array_add(transition->warnings, warning);
 }
 
 /* ---- the network ---- */

@@ -11,6 +11,9 @@ def prepare(lab):
     applications.build_small_images(lab)
     lab.run("umoci", "config", "--image", f"{applications.WORK}/all:1", "--config.volume", "/var/db/")
     applications.push(lab, "1", "app:1")
+    lab.run("umoci", "config", "--image", f"{applications.WORK}/all:2", "--clear", "config.volume",
+            "--config.volume", "/link/inner")
+    applications.push(lab, "2", "app:linked")
     lab.rpc().call("storage.add", storage="safe", kind="dir", path="/srv/shared/safe", content=["backup"], shared=True)
 
 
@@ -19,8 +22,8 @@ def bind(lab, name, source, target, *options):
     lab.gantry("guest", "device-add", name, source, "--target", target, *options)
 
 
-def create(lab, rpc, name, source, target="/data", **more):
-    task = done(f"{name} is created", rpc, "guest.create", type="ct", name=name, template=image(lab, "app:1"),
+def create(lab, rpc, name, source, target="/data", tag="1", **more):
+    task = done(f"{name} is created", rpc, "guest.create", type="ct", name=name, template=image(lab, f"app:{tag}"),
                 bridge="none", **more)
     bind(lab, name, source, target)
     return task["object"]
@@ -86,6 +89,37 @@ def above_and_below(lab):
         held(rpc, f"ct/{number + 1}", name)
 
 
+def through_link(lab):
+    rpc = lab.rpc()
+    create(lab, rpc, "linked", "/srv/linked", tag="linked", onboot=True)
+    done("it is cloned", rpc, "guest.clone", guest="linked", name="cloned")
+    same("the clone does not start at boot", False, rpc.guest("cloned")["autostart"])
+    done("it is restored", rpc, "backup.restore", name="restored", trust=True, **back_up(rpc, "linked"))
+
+    for first, second in ("cloned", "linked"), ("linked", "restored"):
+        start(rpc, first)
+        held(rpc, second, first)
+        lib.fails("nor by lxc-start", lab.try_run("lxc-start", "-n", second))
+        lab.gantry("guest", "stop", first)
+
+    create(lab, rpc, "player", "/srv/music", "/music", tag="linked")
+    start(rpc, "player")
+    done("one without bound data is restored", rpc, "backup.restore", name="player2", trust=True,
+         **back_up(rpc, "player"))
+    start(rpc, "player2")
+
+
+def migration(lab):
+    rpc, other = lab.rpc(), lab.rpc("node2")
+    lab.run("install", "-dm777", "/srv/notes", node="node2")
+    create(lab, rpc, "notes", "/srv/notes")
+    done("it is restored", other, "backup.restore", name="draft", trust=True, **back_up(rpc, "notes"))
+    start(rpc, "notes")
+    start(other, "draft")
+    ended = lab.try_run("gantry", "guest", "migrate", "draft", "node1", "--with-disks", "--plan", node="node2")
+    holds("the obstacle names the copy", "set draft --share-data", " ".join(ended.stdout.split()))
+
+
 def restore(lab):
     rpc, other = lab.rpc(), lab.rpc("node2")
     create(lab, rpc, "wiki", "/srv/shared/safe/wiki")
@@ -142,5 +176,5 @@ def shared_folder(lab):
         same("warns of its folder", [1], warned(task, "/srv/folder"))
 
 
-lib.run_cases([clone, above_and_below, restore, archive, shared_folder, node_loss], nodes=2, cluster=True,
-              prepare=prepare)
+lib.run_cases([clone, above_and_below, through_link, migration, restore, archive, shared_folder, node_loss], nodes=2,
+              cluster=True, prepare=prepare)

@@ -69,7 +69,8 @@ static gboolean run_hook(const char *what, const GuestSpec *spec, const char *na
         return check_start_allowed(spec, native, error);
     if (g_str_equal(what, "reapply") && driver->reapply_changes)
         return driver->reapply_changes(native, spec, init, error);
-    if (g_str_equal(what, "init") && !guest_shared_data_check_in_hook(spec, native, error))
+    if (g_str_equal(what, "init") &&
+        !guest_shared_data_check_in_hook(spec, native, init, error))
         return FALSE;
     if (g_str_equal(what, "init") && driver->supply_init)
         return driver->supply_init(native, spec, init, error);

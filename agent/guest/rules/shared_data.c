@@ -7,7 +7,9 @@
 #include "backend/base/wait.h"
 #include "backend/guest/backup/binds.h"
 #include "backend/guest/migration/ops.h"
+#include "backend/guest/spec/application.h"
 #include "backend/storage/drivers/files.h"
+#include "backend/storage/filesystem/layer.h"
 #include "backend/storage/handle.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/results.h"
@@ -199,15 +201,31 @@ static gboolean check_other_nodes(const GuestAdmission *admission, GError **erro
 
 /* ---- the rules ---- */
 
+/* An ext4 volume must not be mounted before the start is allowed. The hook sees its links. */
+static const char *find_readable_root(const GuestSpec *spec)
+{
+    const GuestDiskSpec *root = guest_spec_disk(spec, "/");
+    if (!root || ext4_layer_is_container_mount(root->source))
+        return NULL;
+    return root->source;
+}
+
 gboolean guest_shared_data_check(const GuestAdmission *admission, GError **error)
 {
     const TaskRequest *request = admission->request;
-    if (!admission->starts || !guest_binds_hold_data(admission->after))
+    if (!admission->starts || !guest_is_application(admission->after))
         return TRUE;
 
-    if (!check_this_node(admission, request->native, error))
+    g_autoptr(GuestSpec) spec =
+        guest_binds_follow_links(admission->after, find_readable_root(admission->after));
+    if (!guest_binds_hold_data(spec))
+        return TRUE;
+
+    GuestAdmission followed = *admission;
+    followed.after = spec;
+    if (!check_this_node(&followed, request->native, error))
         return wire_fail_prefix(error, "%s can't be started: ", request->name);
-    if (!check_other_nodes(admission, error))
+    if (!check_other_nodes(&followed, error))
         return wire_fail_prefix(error, "%s can't be started: ", request->name);
     return TRUE;
 }
@@ -224,16 +242,17 @@ gboolean guest_shared_data_list(const GuestAdmission *admission, GError **error)
     return TRUE;
 }
 
-gboolean guest_shared_data_check_in_hook(const GuestSpec *spec, const char *native,
+gboolean guest_shared_data_check_in_hook(const GuestSpec *spec, const char *native, int init,
                                          GError **error)
 {
-    if (!guest_binds_hold_data(spec))
+    g_autofree char *root = g_strdup_printf("/proc/%d/root", init);
+    g_autoptr(GuestSpec) named = guest_binds_follow_links(spec, root);
+    if (!guest_binds_hold_data(named))
         return TRUE;
 
     g_autofree char *directory = g_canonicalize_filename(native, NULL);
     g_autofree char *path = g_path_get_dirname(directory);
     const GuestSettings settings = {.lxc_paths = (const char *const[]){path, NULL}};
-    g_autoptr(GuestSpec) named = guest_spec_copy(spec);
     named->name = guest_spec_own_pointer(named, g_path_get_basename(directory));
 
     return check_this_node(&(GuestAdmission){.settings = &settings, .after = named}, directory,

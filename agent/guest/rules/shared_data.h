@@ -12,6 +12,6 @@ gboolean guest_shared_data_check(const GuestAdmission *admission, GError **error
 gboolean guest_shared_data_list(const GuestAdmission *admission, GError **error);
 
 /* For LXC's hook, which also sees starts without the agent. It knows only the containers in the
- * same LXC path. */
-gboolean guest_shared_data_check_in_hook(const GuestSpec *spec, const char *native,
+ * same LXC path. init: the container's first process, which has its mounts by now. */
+gboolean guest_shared_data_check_in_hook(const GuestSpec *spec, const char *native, int init,
                                          GError **error);

@@ -510,6 +510,7 @@ static void check_admission(const GuestSettings *settings, const MigrationOffer 
     g_autoptr(GuestSpec) saved = driver->read_spec(offer->definition, NULL);
     if (!saved)
         return;
+    saved->name = offer->name; /* a container's definition has none */
 
     g_autoptr(GuestSpec) live = NULL;
     if (offer->live)

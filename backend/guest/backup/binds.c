@@ -16,6 +16,52 @@ static gboolean is_writable_bind(const GuestDiskSpec *disk)
     return disk->path && disk->source && !disk->own && !disk->readonly;
 }
 
+static gboolean may_hold_data(const GuestSpec *spec)
+{
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        if (is_writable_bind(disk))
+            return guest_is_application(spec);
+    return FALSE;
+}
+
+/* Returns a new object, whose keys are the paths. */
+static json_t *read_volumes(const GuestSpec *spec)
+{
+    g_autoptr(json_t) image = json_loads(spec->oci_config, 0, NULL);
+    json_t *volumes = json_object();
+    (void)json_object_update(volumes, json_object_get(image, "Volumes"));
+    return volumes;
+}
+
+static GuestSpec *copy_with_more_volumes(const GuestSpec *spec, json_t *more)
+{
+    json_t *volumes = read_volumes(spec);
+    (void)json_object_update(volumes, more);
+    g_autoptr(json_t) image = json_pack("{s:o}", "Volumes", volumes);
+
+    GuestSpec *copy = guest_spec_copy(spec);
+    copy->oci_config = guest_spec_own_pointer(copy, json_dumps(image, JSON_COMPACT));
+    return copy;
+}
+
+GuestSpec *guest_binds_follow_links(const GuestSpec *spec, const char *root)
+{
+    g_autoptr(LxcRootfs) tree = NULL;
+    if (root && may_hold_data(spec))
+        tree = lxc_rootfs_open(root, NULL); /* a start reports that failure itself */
+    if (!tree)
+        return guest_spec_copy(spec);
+
+    g_autoptr(json_t) volumes = read_volumes(spec);
+    g_autoptr(json_t) targets = json_object();
+    JSON_MEMBERS (name, value, volumes) {
+        g_autofree char *volume = g_canonicalize_filename(name, "/");
+        g_autofree char *target = lxc_path_follow_links(tree, volume);
+        (void)json_object_set(targets, target, value);
+    }
+    return copy_with_more_volumes(spec, targets);
+}
+
 /* Disks are mounted in their order, so the last one covers the others. */
 static const GuestDiskSpec *find_mount_of(const GuestSpec *spec, const char *path)
 {
@@ -33,8 +79,8 @@ static GPtrArray *list_data_paths(const GuestSpec *spec, const GuestDiskSpec *di
     if (!guest_is_application(spec) || !is_writable_bind(disk))
         return paths;
 
-    g_autoptr(json_t) image = json_loads(spec->oci_config, 0, NULL);
-    JSON_MEMBERS (name, unused, json_object_get(image, "Volumes")) {
+    g_autoptr(json_t) volumes = read_volumes(spec);
+    JSON_MEMBERS (name, unused, volumes) {
         g_autofree char *volume = g_canonicalize_filename(name, "/");
         if (lxc_path_is_within(disk->path, volume))
             g_ptr_array_add(paths, g_strdup(""));
@@ -86,9 +132,12 @@ static GPtrArray *list_data_directories(const GuestSpec *spec, const GuestSpec *
 
 GPtrArray *guest_binds_list_common_data(const GuestSpec *one, const GuestSpec *other)
 {
+    g_autoptr(json_t) volumes = read_volumes(one);
+    g_autoptr(GuestSpec) alike = copy_with_more_volumes(other, volumes);
+
     GPtrArray *common = g_ptr_array_new_with_free_func(g_free);
     g_autoptr(GPtrArray) ours = list_data_directories(one, one);
-    g_autoptr(GPtrArray) theirs = list_data_directories(other, one);
+    g_autoptr(GPtrArray) theirs = list_data_directories(alike, one);
 
     PTR_EACH (const char, our, ours)
         PTR_EACH (const char, their, theirs)
@@ -190,8 +239,22 @@ void guest_binds_mark_copy(GuestSpec *spec, json_t *warnings)
             warn_of_bind(warnings, device->name, device->source, FALSE);
 
     GUEST_UNSET(spec, share_data);
-    if (!guest_binds_hold_data(spec))
+    if (!may_hold_data(spec))
         return;
 
     add_original(spec, spec->uuid ? spec->uuid : spec->oci_digest);
+}
+
+/* At the node's boot, a clone might start first and keep the original down. */
+const char *guest_binds_drop_onboot(GuestSpec *clone, const char *root)
+{
+    if (!clone->onboot)
+        return NULL;
+
+    g_autoptr(GuestSpec) followed = guest_binds_follow_links(clone, root);
+    if (!guest_binds_hold_data(followed))
+        return NULL;
+
+    GUEST_SET(clone, onboot, false);
+    return "the clone does not start at boot, since it has the original's data";
 }

@@ -12,11 +12,21 @@
  * An original that has lost its UUID is known by its image. Pure. */
 void guest_binds_mark_copy(GuestSpec *spec, json_t *warnings);
 
+/* Keeps a clone from starting at boot if it has its original's data, and returns the warning
+ * for that, or NULL. root: as for guest_binds_follow_links(). */
+const char *guest_binds_drop_onboot(GuestSpec *clone, const char *root);
+
+/* A VOLUME may reach a bind through a link, such as /var/run. Returns a copy of spec, only for
+ * the functions below, in which the links' targets in the tree at `root` are VOLUMEs too.
+ * Blocks, unless root is NULL. */
+GuestSpec *guest_binds_follow_links(const GuestSpec *spec, const char *root);
+
 /* Whether the guest can write to a directory of the node through a VOLUME. Pure. */
 gboolean guest_binds_hold_data(const GuestSpec *spec);
 
 /* Returns the one of two guests that needs share_data to share the other's, or NULL. Pure. */
 const GuestSpec *guest_binds_find_unallowed_copy(const GuestSpec *one, const GuestSpec *other);
 
-/* Returns the directories (char *) on the node of `one` in which both keep data. Blocks. */
+/* Returns the directories (char *) on the node of `one` in which both keep data. The VOLUMEs of
+ * `one` count for both, since only its links can be followed. Blocks. */
 GPtrArray *guest_binds_list_common_data(const GuestSpec *one, const GuestSpec *other);

@@ -17,6 +17,7 @@
 
 #include "backend/base/error.h"
 #include "backend/base/io.h"
+#include "backend/guest/backup/binds.h"
 #include "backend/guest/lxc/spec/config.h"
 #include "backend/guest/nameservers.h"
 #include "backend/wire/remedy.h"
@@ -225,6 +226,11 @@ gboolean lxc_clone(const GuestSettings *settings, const char *source, const char
         return FALSE;
     if (!lxc_identity_renew(root, spec->hostname, job, error))
         return FALSE;
+
+    /* Only the root tells whether a VOLUME is a link to a bind. */
+    const char *warning = guest_binds_drop_onboot(spec, guest_spec_disk(spec, "/")->source);
+    if (warning)
+        job_warn(job, "%s", warning);
 
     if (!lxc_write_config_and_rootfs(config, old, spec, job, error))
         return FALSE;

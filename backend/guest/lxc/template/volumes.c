@@ -6,7 +6,6 @@
 #include "backend/base/io.h"
 #include "backend/base/text.h"
 #include "backend/guest/lxc/action.h"
-#include "backend/guest/lxc/rootfs.h"
 #include "backend/guest/spec/application.h"
 #include "backend/storage/filesystem/layer.h"
 #include "backend/storage/image/copy.h"
@@ -54,8 +53,7 @@ static const GuestDiskSpec *find_disk_below(const GuestSpec *spec, const GuestDi
     return below;
 }
 
-/* Follows the links in the part of an absolute path that exists. */
-static char *resolve_existing_part(const LxcRootfs *volume, const char *path)
+char *lxc_path_follow_links(const LxcRootfs *volume, const char *path)
 {
     for (gsize length = strlen(path); length > 1; length--) {
         if (path[length] != '/' && path[length] != '\0')
@@ -77,7 +75,7 @@ static gboolean covered_open(Covered *covered, const GuestDiskSpec *below,
         return FALSE;
 
     g_autofree char *inside = g_build_filename("/", mount_point + strlen(below->path), NULL);
-    g_autofree char *real = resolve_existing_part(volume, inside);
+    g_autofree char *real = lxc_path_follow_links(volume, inside);
     if (!g_str_equal(real, inside)) {
         g_autofree char *target = g_build_filename(below->path, real, NULL);
         g_autofree char *shown = wire_text_sanitize(target, -1, FALSE);
