@@ -45,6 +45,17 @@ json_t *guest_identity_list_doubted(const GuestTable *table)
     return ids;
 }
 
+gboolean guest_identity_has_alarm(const json_t *answer, const char *id)
+{
+    JSON_EACH (alarm, json_object_get(answer, "alarms")) {
+        if (!g_str_has_prefix(wire_get_string(alarm, "id", ""), ALARM))
+            continue;
+        if (g_str_equal(wire_get_string(alarm, "object", ""), id))
+            return TRUE;
+    }
+    return FALSE;
+}
+
 char *guest_identity_dup_for_backup(const GuestTable *table, int number)
 {
     g_autoptr(json_t) stored = read_sighting(table, number);
@@ -285,6 +296,10 @@ static void accept_guest(GuestTable *table, GuestVmidClaim *claim, const GuestSi
         seen.root_stamp = known.root_stamp;
     if (!seen.directory_stamp)
         seen.directory_stamp = known.directory_stamp;
+
+    /* Losing the UUID first and the root later must not pass as two harmless changes. */
+    if (!seen.uuid)
+        seen.uuid = known.uuid;
 
     g_autoptr(json_t) traits = guest_traits_json(&seen);
     save_sighting(table, claim,

@@ -26,6 +26,8 @@ void guest_identity_clear_alarm(const GuestTable *table, const Guest *guest);
 gboolean guest_identity_has_replaced(const GuestTable *table, const Guest *guest, int number);
 /* Returns a new array with the IDs of the guests in doubt, on all nodes. */
 json_t *guest_identity_list_doubted(const GuestTable *table);
+/* For a task: whether an answer of alarm.list reports a doubt about the guest with this ID. */
+gboolean guest_identity_has_alarm(const json_t *answer, const char *id);
 /* Returns the identity (g_free) that a new backup of the guest records, or NULL. */
 char *guest_identity_dup_for_backup(const GuestTable *table, int number);
 

@@ -34,7 +34,7 @@ GuestMatch guest_traits_compare(const GuestTraits *known, const GuestTraits *see
     }
 
     if (known->uuid)
-        return same_directory ? GUEST_MATCH_UNSURE : GUEST_MATCH_OTHER;
+        return same_directory || seen->copied ? GUEST_MATCH_UNSURE : GUEST_MATCH_OTHER;
     if (other_directory)
         return seen->copied ? GUEST_MATCH_UNSURE : GUEST_MATCH_OTHER;
     return was_absent ? GUEST_MATCH_UNSURE : GUEST_MATCH_SAME;

@@ -32,6 +32,7 @@ static const Case cases[] = {
     {"emptied-and-refilled", UNSURE, {NULL, "/a", "r", "d"}, {NULL, "/a", "R", "d"}, TRUE},
     {"back-without-stamps", UNSURE, {NULL, "/a"}, {NULL, "/a"}, TRUE},
     {"copied", UNSURE, {NULL, "/a", "r", "d"}, {NULL, "/a", "R", "D", .copied = true}},
+    {"copied-bare", UNSURE, {"u", "/a", "r", "d"}, {NULL, "/a", "R", "D", .copied = true}},
 };
 
 static void test_case(gconstpointer data)
