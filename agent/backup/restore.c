@@ -101,6 +101,22 @@ static GHashTable *list_backup_guest_numbers(BackupStore *store, const char *gro
     return numbers;
 }
 
+/* A restored guest has a new identity, so only a UUID ties it to its backups. A container that
+ * has none takes its old identity as one: see owner.c. */
+static void take_identity_as_uuid(GuestSpec *spec, BackupStore *store, const char *group,
+                                  const char *name)
+{
+    if (spec->uuid || guest_driver_of(spec->kind)->volume_format != STORAGE_TREE)
+        return;
+
+    g_autoptr(GPtrArray) backups = backup_list(store, group, NULL);
+    PTR_EACH (const Backup, backup, backups) {
+        const char *identity = backup_info_from_manifest(backup->manifest).identity;
+        if (identity && g_str_equal(backup->name, name))
+            spec->uuid = guest_spec_strdup(spec, identity);
+    }
+}
+
 BackedUpGuest *backup_restore_read_guest_config(const json_t *storages,
                                                 const BackupRestoreParams *params,
                                                 GError **error)
@@ -119,6 +135,8 @@ BackedUpGuest *backup_restore_read_guest_config(const json_t *storages,
         return NULL;
 
     g_autofree char *group = backup_storage_parse_group(params->backup, NULL);
+    take_identity_as_uuid(source->spec, store, group, params->backup);
+
     BackedUpGuest *saved = g_new(BackedUpGuest, 1);
     json_t *facts = guest_restore_dup_source_metadata(source);
     *saved = (BackedUpGuest){g_steal_pointer(&source->spec), facts, g_path_get_basename(group),
