@@ -91,8 +91,9 @@ gboolean backup_is_foreign(const json_t *claims, const Backup *backup)
 char *backup_foreign_format_advice(const char *cluster)
 {
     return g_strdup_printf("If both clusters are in use, give each its own --namespace; after "
-                           "a rehearsal, delete the backups that it made. If this cluster "
-                           "replaces the other, run 'gantry backup adopt %s'",
+                           "a rehearsal, disable the spare node's jobs and delete only the "
+                           "spare's backups, which production lists as another cluster's. If "
+                           "this cluster replaces the other, run 'gantry backup adopt %s'",
                            cluster);
 }
 

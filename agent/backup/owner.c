@@ -75,11 +75,21 @@ json_t *backup_owners_find_by_name(const json_t *owners, const char *name)
     return ids;
 }
 
+/* A container that had no UUID is restored with its old identity as one. text may be NULL. */
+static gboolean has_identity_as_uuid(const char *text, const BackupOrigin *origin)
+{
+    if (!text || !origin->identity || !g_uuid_string_is_valid(origin->identity))
+        return FALSE;
+    return strstr(text, origin->identity) != NULL;
+}
+
 static gboolean owns(const BackupOwner *guest, const BackupOrigin *origin)
 {
     if (origin->identity && g_strcmp0(origin->identity, guest->identity) == 0)
         return TRUE;
     if (origin->identity && g_strcmp0(origin->identity, guest->interim_identity) == 0)
+        return TRUE;
+    if (has_identity_as_uuid(guest->definition, origin))
         return TRUE;
     if (!origin->uuid)
         return FALSE;
@@ -128,6 +138,8 @@ gboolean backup_origins_match(const BackupOrigin *one, const BackupOrigin *other
     if (!one->identity || !other->identity)
         return same_uuid;
     if (g_str_equal(one->identity, other->identity))
+        return TRUE;
+    if (has_identity_as_uuid(one->uuid, other) || has_identity_as_uuid(other->uuid, one))
         return TRUE;
     return same_uuid && one->uuid && g_uuid_string_is_valid(one->uuid);
 }

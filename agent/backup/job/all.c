@@ -5,6 +5,7 @@
 #include "agent/backup/job/batch.h"
 #include "agent/backup/prune.h"
 #include "agent/backup/tasks.h"
+#include "agent/guest/inventory/identity.h"
 #include "agent/task/agent_call.h"
 #include "backend/base/error.h"
 #include "backend/base/size.h"
@@ -64,6 +65,21 @@ static json_t *build_backup_params_for_guest(const BatchGuest *guest, gpointer u
     return params;
 }
 
+/* The job's claims date from its start, and a replaced root may show only with its backup. */
+static gboolean check_identity_settled(const BackupBatch *batch, const char *id, GError **error)
+{
+    g_autoptr(json_t) alarms =
+        task_call_agent(batch->request, "alarm.list", json_object(), error);
+    if (!alarms)
+        return FALSE;
+
+    if (guest_identity_has_alarm(alarms, id))
+        return wire_fail(
+            error, WIRE_ERROR_STATE,
+            "it may have been replaced outside of Gantry: decide with 'gantry guest identify'");
+    return TRUE;
+}
+
 /* Prunes the guest's old backups; called only once a new one exists. */
 static void prune_old_backups(const BatchGuest *backup, gpointer user)
 {
@@ -74,7 +90,10 @@ static void prune_old_backups(const BatchGuest *backup, gpointer user)
     if (prune_keeps_all(&keep))
         return;
 
-    g_autoptr(BackupStore) store = open_backup_store(batch, FALSE, &failure);
+    g_autoptr(BackupStore) store = NULL;
+    if (check_identity_settled(batch, backup->id, &failure))
+        store = open_backup_store(batch, FALSE, &failure);
+
     g_autofree char *group = backup_group_path(batch->params.namespace, backup->id);
     const char *made = backup_run_result(backup->watch.result).backup;
     if (store)
