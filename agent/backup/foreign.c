@@ -1,5 +1,6 @@
 #include "agent/backup/foreign.h"
 
+#include "agent/cluster/store/parting.h"
 #include "agent/guest/inventory/identity.h"
 #include "agent/rpc/roles.h"
 #include "agent/store/document.h"
@@ -48,9 +49,13 @@ json_t *backup_claims_read(const Agent *agent, const char *guest)
     g_autoptr(json_t) adopted = document_read(agent->store, path, NULL);
     g_autoptr(json_t) identities = read_identities(agent, guest);
     g_autoptr(json_t) doubted = guest ? NULL : guest_identity_list_doubted(agent->guests);
+    g_autoptr(json_t) partings = cluster_partings_read(agent->store);
 
-    return backup_claims_json(&(BackupClaims){
-        .cluster = cluster, .identities = identities, .adopted = adopted, .doubted = doubted});
+    return backup_claims_json(&(BackupClaims){.cluster = cluster,
+                                              .identities = identities,
+                                              .adopted = adopted,
+                                              .doubted = doubted,
+                                              .partings = partings});
 }
 
 guint64 backup_adoptions_get_revision(const Agent *agent)
@@ -76,7 +81,9 @@ gboolean backup_origin_is_foreign(const json_t *claims, const BackupOrigin *orig
 
     const char *identity =
         wire_get_string(own.identities, backup_group_guest_id(origin->group), NULL);
-    if (identity && g_strcmp0(identity, origin->identity) == 0)
+    const gboolean has_parted =
+        cluster_partings_include(own.partings, origin->cluster, origin->node, origin->time);
+    if (identity && g_strcmp0(identity, origin->identity) == 0 && !has_parted)
         return FALSE;
 
     return !backup_origin_is_adopted(claims, origin);

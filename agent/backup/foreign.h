@@ -4,6 +4,8 @@
  * foreign if it records another cluster, and another identity than that of the guest that has
  * its ID here. A foreign backup can be listed, restored, copied and deleted by name. Nothing
  * prunes it, or counts it for a guest. A backup that records no cluster is never foreign.
+ * Where both sides of a split may have the guest (cluster/store/parting.h), the identity proves
+ * nothing.
  *
  * An adoption makes a guest's foreign backups count as this cluster's, on every storage:
  *
@@ -22,9 +24,10 @@
  * node keeps that when it founds a cluster, and gets another when it joins or leaves one; its
  * guests keep their identities. identities: by guest ID. adopted: the document above.
  * doubted: the IDs of guests whose backups nothing prunes (guest/inventory/identity.h).
+ * partings: from cluster_partings_read().
  * `claims` is any object with these members, such as a task's parameters. */
 #define BACKUP_CLAIMS(X)                                                                       \
-    X(STRING, cluster) X(JSON, identities) X(JSON, adopted) X(JSON, doubted)
+    X(STRING, cluster) X(JSON, identities) X(JSON, adopted) X(JSON, doubted) X(JSON, partings)
 WIRE_STRUCT(BackupClaims, backup_claims, BACKUP_CLAIMS)
 
 /* Returns BackupClaims.cluster (g_free). */

@@ -126,6 +126,7 @@ BackupOrigin backup_origin_of(const Backup *backup)
                           .identity = info.identity,
                           .uuid = info.uuid ? info.uuid : info.native,
                           .cluster = info.cluster,
+                          .node = info.node,
                           .time = backup->time};
 }
 

@@ -18,15 +18,15 @@
     X(STRING, id)                                                                              \
     X(TEXT, node)                                                                              \
     X(TEXT, name)                                                                              \
-    X(STRING, identity) X(TEXT, native) X(TEXT, definition) X(INTEGER, created)                \
-        X(STRING, interim_identity)
+    X(STRING, identity)                                                                        \
+    X(TEXT, native) X(TEXT, definition) X(INTEGER, created) X(STRING, interim_identity)
 WIRE_STRUCT(BackupOwner, backup_owner, BACKUP_OWNER)
 
 /* What a backup records of its guest. Borrowed; all but the group may be NULL. */
 typedef struct {
     const char *group, *name, *identity;
     const char *uuid; /* or the path of a container that has none */
-    const char *cluster;
+    const char *cluster, *node;
     gint64 time;
 } BackupOrigin;
 

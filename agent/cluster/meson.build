@@ -27,6 +27,7 @@ agent_sources += files(
   'join/join_methods.c',
   'settings/methods.c',
   'settings/settings.c',
+  'store/parting.c',
   'store/store.c',
   'store/views.c',
 )

@@ -37,8 +37,9 @@ gboolean restore_hold_refuse(const RestoreHold *hold, WireErrorCode code, const 
                  "backup restore-abandon'";
 
     return wire_fail(error, code,
-                     "the unfinished restore of %s %s on %s needs the %s %s: wait for it, %s",
-                     hold->guest, hold->name, hold->node, noun, object, advice);
+                     "the unfinished restore of %s %s on %s needs the %s %s: wait for it, %s. "
+                     "If that node is lost for good, run 'gantry cluster remove %s'",
+                     hold->guest, hold->name, hold->node, noun, object, advice, hold->node);
 }
 
 gboolean restore_holds_check_key_removal(const Store *store, const char *name,

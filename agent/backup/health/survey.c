@@ -16,7 +16,7 @@ enum { WRITER_LIFETIME = 8 * 86400 };
     X(TEXT, group)                                                                             \
     X(INTEGER, time)                                                                           \
     X(BOOLEAN, damaged)                                                                        \
-    X(BOOLEAN, anonymous) X(STRING, cluster) X(STRING, identity) X(STRING, uuid)
+    X(BOOLEAN, anonymous) X(STRING, cluster) X(STRING, node) X(STRING, identity) X(STRING, uuid)
 WIRE_STRUCT(SurveyedBackup, surveyed_backup, SURVEYED_BACKUP)
 
 static BackupOwner find_id_holder(const SurveyOrder *order, const char *group)
@@ -30,6 +30,7 @@ static BackupOrigin origin_of_row(const SurveyedBackup *row)
                           .identity = row->identity,
                           .uuid = row->uuid,
                           .cluster = row->cluster,
+                          .node = row->node,
                           .time = row->time};
 }
 
@@ -48,6 +49,7 @@ static json_t *describe_backup(const Backup *backup, gconstpointer order)
                                                   .damaged = backup_is_damaged(backup),
                                                   .anonymous = backup->manifest && !origin.uuid,
                                                   .cluster = origin.cluster,
+                                                  .node = origin.node,
                                                   .identity = origin.identity,
                                                   .uuid = origin.uuid});
 }
@@ -68,8 +70,10 @@ static gboolean read_origins(const SurveyOrder *order, WireStrings guests, json_
         return FALSE;
 
     WIRE_EACH (surveyed_backup, row, rows) {
-        const SurveyedBackup origin = {
-            .cluster = row.cluster, .identity = row.identity, .uuid = row.uuid};
+        const SurveyedBackup origin = {.cluster = row.cluster,
+                                       .node = row.node,
+                                       .identity = row.identity,
+                                       .uuid = row.uuid};
         if (row.uuid || row.anonymous)
             json_object_set_new(origins, row.id, surveyed_backup_json(&origin));
     }

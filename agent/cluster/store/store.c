@@ -1,6 +1,7 @@
 /* Applies corosync.conf to the store: its members, joining and leaving. */
 #include "agent/cluster/reconcile.h"
 #include "agent/cluster/recover.h"
+#include "agent/cluster/store/parting.h"
 #include "agent/cluster/store/private.h"
 
 enum { LEAVE_TIMEOUT = 10 /* seconds allowed for a requested leave to start */ };
@@ -109,6 +110,15 @@ static gboolean can_become_standalone(const ClusterStore *self)
     return members != NULL;
 }
 
+static void on_parting_recorded(guint64 revision, const GError *error, gpointer user)
+{
+    if (error)
+        g_message(
+            "cannot record that this node has left alone, so disable the backup jobs that "
+            "share a storage with its former cluster: %s",
+            error->message);
+}
+
 static void switch_to_standalone(ClusterStore *self)
 {
     if (store_is_standalone(self->agent->store) || !can_become_standalone(self))
@@ -117,7 +127,13 @@ static void switch_to_standalone(ClusterStore *self)
     self->grouped = self->leaving = FALSE;
     g_clear_handle_id(&self->hello_timer, g_source_remove);
     store_message_packer_discard_all(self->packer);
-    store_make_standalone(self->agent->store);
+
+    Store *store = self->agent->store;
+    StoreTransaction *parting = cluster_parting_build_record(store, self->agent->node);
+    store_make_standalone(store);
+    if (parting)
+        store_commit(store, parting, on_parting_recorded, NULL);
+
     if (self->left_cluster)
         self->left_cluster(self->agent);
 }
