@@ -13,6 +13,7 @@
 #include "backend/base/size.h"
 #include "backend/storage/driver.h"
 #include "backend/wire/params/results.h"
+#include "backend/wire/recovery_plan.h"
 
 enum { NAMED_MAX = 5 };
 
@@ -267,6 +268,10 @@ static gboolean copy_all_backup_groups(CopyRun *run, GError **error)
         return FALSE;
 
     for (guint i = 0; i < groups->len && !run->stopped; i++) {
+        /* A copy could be locked, or come back later, and keep its guest from starting. */
+        if (g_str_has_prefix(groups->pdata[i], RECOVERY_MARK_PREFIX))
+            continue;
+
         g_autoptr(GPtrArray) source_backups = backup_list(from, groups->pdata[i], error);
         if (!source_backups || !job_may_continue(run->copy.job, error))
             return FALSE;

@@ -22,6 +22,8 @@ WIRE_STRUCT(RecoveryRow, recovery_row, RECOVERY_ROW)
 
 /* The name suffix of a guest's restored copy. */
 #define RECOVERY_COPY_SUFFIX "-restored"
+/* Begins the backup group of a mark: see agent/backup/recovery/mark.h. */
+#define RECOVERY_MARK_PREFIX "host/recovered-"
 /* The name suffix of an original that its copy has replaced. */
 #define RECOVERY_ORIGINAL_SUFFIX "-original"
 

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 """test_backup_lost_node.py - what a node that leaves, or is lost and returns on its own, does to shared backups."""
+import json
+
 import lib
 from buckets import result_of
 from lib import becomes, holds, refused, same, until
@@ -17,8 +19,8 @@ def await_storage(rpc):
     until(lambda: not rpc.refusal("backup.list", storage="common"), "the node has the storage")
 
 
-def create(rpc, name):
-    result_of(rpc.task("guest.create", type="vm", name=name, storage="common", disk=MIB, memory=64 * MIB))
+def create(rpc, name, storage="common"):
+    result_of(rpc.task("guest.create", type="vm", name=name, storage=storage, disk=MIB, memory=64 * MIB))
 
 
 def back_up(rpc, guest):
@@ -58,9 +60,25 @@ def lose_node2(lab, one):
     until(lambda: one.call("cluster.status")["store"]["state"] == "working", "node1 goes on")
 
 
+def check_mark(lab, one, backup):
+    def kinds(storage):
+        return {row["guest"].split("/")[0] for row in one.call("backup.list", storage=storage)["backups"]}
+
+    result_of(one.task("backup.restore", backup=backup, storage="common"))
+    one.call("backup.prune", storage="common", last=5)
+    result_of(one.task("backup.verify", storage="common"))
+    result_of(one.task("backup.copy", to="local", **{"from": "common"}))
+    same("a recovery's mark stays, and is not copied", ({"vm", "host"}, {"vm"}), (kinds("common"), kinds("local")))
+
+    content = lab.sh("pvesh get /nodes/node1/storage/common/content --content backup --output-format json")
+    same("the API lists only guests' backups", {True}, {"vmid" in row for row in json.loads(content)})
+
+
 def return_alone(lab):
     one, two = lab.rpc(), lab.rpc("node2")
     create(two, "shop")
+    create(two, "till", "local")
+    saved = back_up(two, "till")
     earlier = back_up(two, "shop")
     until(lambda: not one.refusal("guest.definition", guest="shop"), "the guest is on record")
 
@@ -73,6 +91,7 @@ def return_alone(lab):
     lab.gantry("cluster", "remove", "node2", "--confirm", "node2")
     becomes("which ends it", None, lambda: one.refusal("backup.delete", **held))
     real = back_up(one, "shop")
+    check_mark(lab, one, saved)
 
     lab("fault", "on", "node2")
     two = lab.agent_session("node2")

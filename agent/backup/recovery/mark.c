@@ -17,8 +17,6 @@
 
 #include <string.h>
 
-#define PREFIX "host/recovered-"
-
 enum { DEADLINE = 60000 /* ms */ };
 
 /* guest, node: the original's. storages: those that its node reads. */
@@ -145,7 +143,7 @@ void recovery_mark_plan(const Agent *agent, json_t *params, const char *saved_na
         return;
 
     g_autofree char *suffix = format_suffix(agent, original.node);
-    g_autofree char *name = g_strdup_printf(PREFIX "%d%s", number, suffix);
+    g_autofree char *name = g_strdup_printf(RECOVERY_MARK_PREFIX "%d%s", number, suffix);
     g_autoptr(json_t) storages = start_gate_list_mark_storages(agent, original.node);
     const PlannedMark mark = {.group = name,
                               .guest = original.id,
@@ -255,7 +253,8 @@ static GPtrArray *list_marks(const StorageGroups *listing, const MarkSearch *sea
 {
     g_autoptr(GPtrArray) marks = g_ptr_array_new_with_free_func((GDestroyNotify)backup_free);
     PTR_EACH (const char, group, listing->groups) {
-        if (!g_str_has_prefix(group, PREFIX) || !g_str_has_suffix(group, search->suffix))
+        if (!g_str_has_prefix(group, RECOVERY_MARK_PREFIX) ||
+            !g_str_has_suffix(group, search->suffix))
             continue;
 
         GPtrArray *found = backup_list(listing->store, group, error);
@@ -285,7 +284,7 @@ static gpointer read_marks(gpointer data, GError **error)
             wire_set_string(saved, number, name);
         }
         PTR_EACH (const Backup, mark, marks) {
-            const char *digits = mark->group + strlen(PREFIX);
+            const char *digits = mark->group + strlen(RECOVERY_MARK_PREFIX);
             g_autofree char *number = g_strndup(digits, strspn(digits, G_CSET_DIGITS));
             wire_set_string(marked, number, name);
         }

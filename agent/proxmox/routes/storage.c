@@ -2,6 +2,7 @@
 #include "agent/proxmox/routes/route.h"
 #include "backend/base/wait.h"
 #include "backend/wire/compat.h"
+#include "backend/wire/recovery_plan.h"
 #include "backend/wire/storage_kinds.h"
 #include "backend/wire/values/volume_name.h"
 
@@ -186,7 +187,8 @@ static json_t *find_backups(const ProxmoxCall *call)
         json_pack("{s:s,s:s*}", "storage", call->args.storage, "of", number), "backups", NULL);
     json_t *made = json_array();
     WIRE_EACH (backup_item, backup, backups)
-        json_array_append_new(made, backup_to_json(call, backup));
+        if (!g_str_has_prefix(backup.id, RECOVERY_MARK_PREFIX))
+            json_array_append_new(made, backup_to_json(call, backup));
     return made;
 }
 
