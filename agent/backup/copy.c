@@ -104,7 +104,7 @@ static GPtrArray *list_backups_missing_on_target(const CopyRun *run,
                      "the copy of backup %s is damaged, and an existing copy is never "
                      "replaced: delete it from storage %s",
                      backup->name, run->params.to);
-        if (copy || (!backup->manifest && !backup->problem))
+        if (copy || backup->unreadable || (!backup->manifest && !backup->problem))
             continue;
 
         if (is_usable_backup(backup) && !backup->future)
@@ -114,6 +114,19 @@ static GPtrArray *list_backups_missing_on_target(const CopyRun *run,
                      backup->future ? "dated in the future" : backup_get_state_name(backup));
     }
     return missing;
+}
+
+static void record_unreadable_backups(CopyRun *run, const GPtrArray *source_backups,
+                                      const GPtrArray *target_backups)
+{
+    PTR_EACH (const Backup, backup, source_backups) {
+        if (!backup->unreadable || find_backup_by_time(target_backups, backup->time))
+            continue;
+
+        g_autoptr(GError) failure = NULL;
+        wire_error_set(&failure, WIRE_ERROR_STORAGE, "%s", backup->problem);
+        record_failure(run, backup->name, failure);
+    }
 }
 
 static void skip_backups_target_would_prune(const CopyRun *run, GPtrArray *missing,
@@ -223,6 +236,7 @@ static void copy_backup_group(CopyRun *run, const GPtrArray *source_backups, dou
         return;
     }
 
+    record_unreadable_backups(run, source_backups, target_backups);
     g_autoptr(GPtrArray) missing =
         list_backups_missing_on_target(run, source_backups, target_backups);
     skip_backups_target_would_prune(run, missing, target_backups);

@@ -48,6 +48,18 @@ static void prefer_own_backups(GArray *candidates)
                                 json_object_get(own, candidate->backup.name);
 }
 
+/* A backup without a readable manifest has no name, so it goes by the newest in its group. */
+static const char *guess_guest_name(const BackupItem *backup, const json_t *rows)
+{
+    if (*backup->name || !backup->problem)
+        return backup->name;
+
+    WIRE_EACH (backup_item, other, rows)
+        if (*other.name && g_str_equal(other.guest, backup->guest))
+            return other.name;
+    return "";
+}
+
 /* Returns an array of SelectedBackup with the finished backups of the requested guests, best
  * first. */
 static GArray *list_candidates(const BackupRestoreAllParams *params, const json_t *rows,
@@ -60,7 +72,8 @@ static GArray *list_candidates(const BackupRestoreAllParams *params, const json_
 
     WIRE_EACH (backup_item, backup, rows) {
         const char *id = backup_group_guest_id(backup.guest);
-        g_autoptr(json_t) guest = guest_item_json(&(GuestItem){.id = id, .name = backup.name});
+        const char *name = guess_guest_name(&backup, rows);
+        g_autoptr(json_t) guest = guest_item_json(&(GuestItem){.id = id, .name = name});
         if (!guest_driver_for_guest_id(id) || g_str_equal(backup.state, "unfinished") ||
             !backup_selection_includes(&choice, guest))
             continue;

@@ -91,16 +91,42 @@ gboolean backup_settings_save(const TaskRequest *request, BackupWriter *writer, 
 
 /* ---- reading from a backup ---- */
 
-static gboolean is_requested_settings_backup(const Backup *backup,
-                                             const BackupRestoreSettingsParams *params)
+static gboolean is_requested(const Backup *backup, const BackupRestoreSettingsParams *params)
 {
     g_autofree char *prefix = backup_group_path(params->namespace, "");
-    if (backup_file_size(backup->manifest, BLOB) < 0)
-        return FALSE;
     if (params->backup)
         return g_str_equal(params->backup, backup->name);
     return !backup->future && g_str_has_prefix(backup->group, prefix) &&
            !g_str_has_prefix(backup->group + strlen(prefix), "ns/");
+}
+
+static gboolean is_requested_settings_backup(const Backup *backup,
+                                             const BackupRestoreSettingsParams *params)
+{
+    return backup_file_size(backup->manifest, BLOB) >= 0 && is_requested(backup, params);
+}
+
+/* Warns if the store fails to read a newer backup than those selected, and fails if there are
+ * none. */
+static gboolean check_newer_are_readable(const GPtrArray *all, const GPtrArray *selected,
+                                         const BackupRestoreSettingsParams *params,
+                                         json_t *warnings, GError **error)
+{
+    PTR_EACH (const Backup, backup, all) {
+        if (selected->len > 0 && backup == selected->pdata[0])
+            break;
+        if (!backup->unreadable || !is_requested(backup, params))
+            continue;
+
+        if (selected->len == 0)
+            return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "cannot read the backup %s: %s",
+                             backup->name, backup->problem);
+
+        wire_array_add_printf(warnings, "%s cannot be read, and may have newer settings: %s",
+                              backup->name, backup->problem);
+        break;
+    }
+    return TRUE;
 }
 
 /* Returns the cluster whose settings are wanted, or NULL if no backup records one. `all` is
@@ -184,8 +210,10 @@ json_t *backup_settings_read(BackupStore *store, const BackupRestoreSettingsPara
         return NULL;
 
     g_ptr_array_sort(all, backup_compare_newest_first);
-    g_autoptr(GPtrArray) selected =
-        select_backups(all, params, claims, json_object_get(found, "warnings"));
+    json_t *warnings = json_object_get(found, "warnings");
+    g_autoptr(GPtrArray) selected = select_backups(all, params, claims, warnings);
+    if (!check_newer_are_readable(all, selected, params, warnings, error))
+        return NULL;
 
     gboolean has_documents = FALSE;
     PTR_EACH (const Backup, backup, selected) {

@@ -81,6 +81,23 @@ def private_files(lab):
         same("nor pruned", [], rpc.call("backup.prune", storage="pbs", last=1)["only"])
 
 
+def private_newest(lab):
+    rpc = lab.rpc()
+    make_vm(lab, rpc, "shop")
+    back_up(rpc, "shop")
+    newest = back_up(rpc, "shop")
+
+    with private(lab, f"{STORE}/{newest}/index.json.blob"):
+        refused("a copy that lacks it fails", "failed", newest, rpc, "backup.copy", to="local", guests=["shop"],
+                **{"from": "pbs"})
+        lib.holds("restore-all of that name says what it passes over", newest,
+                  str(result_of(rpc.task("backup.restore_all", storage="pbs", guests=["shop"])).get("warnings")))
+        lib.holds("so does restore-settings", newest,
+                  str(rpc.call("backup.restore_settings", storage="pbs", preview=True)["warnings"]))
+        refused("which does not call it a backup without settings", "unavailable", newest, rpc,
+                "backup.restore_settings", storage="pbs", backup=newest)
+
+
 def real_damage(lab):
     rpc = lab.rpc()
     make_vm(lab, rpc, "holed")
@@ -108,4 +125,4 @@ def failing_disk(lab):
     same("and marks nothing", "good", state(rpc, backup, "usb"))
 
 
-lib.run_cases([private_chunk, private_files, real_damage, failing_disk], prepare=prepare)
+lib.run_cases([private_chunk, private_files, private_newest, real_damage, failing_disk], prepare=prepare)
