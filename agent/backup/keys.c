@@ -241,9 +241,6 @@ static const WorkerDone key_sealed = on_key_sealed;
 
 /* ---- removing a key ---- */
 
-/* The key's document, attached to the request until the removal is committed. */
-#define REMOVED_KEY "removed-key"
-
 static StoreTransaction *build_key_removal_transaction(const Store *store, gpointer user,
                                                        GError **error)
 {
@@ -268,7 +265,6 @@ static StoreTransaction *build_key_removal_transaction(const Store *store, gpoin
                                          encryption_key(document).fingerprint, error))
         return NULL;
 
-    g_dataset_set_data_full(request, REMOVED_KEY, json_deep_copy(document), wire_json_free);
     return document_replace(store, path, NULL);
 }
 
@@ -314,27 +310,44 @@ static gpointer find_backups_that_need_key(gpointer data, GError **error)
     return warnings;
 }
 
+static void remove_key_unless_preview(Request *request)
+{
+    if (!backup_key_remove_params(request->params).preview) {
+        audit_and_commit_document_change(request, build_key_removal_transaction,
+                                         request_answer_on_store_commit);
+        return;
+    }
+
+    GError *error = NULL;
+    g_autoptr(StoreTransaction) trial =
+        build_key_removal_transaction(request->agent->store, request, &error);
+    if (trial)
+        request_reply_with_result(request, json_object());
+    else
+        request_fail(request, error);
+}
+
 static void on_backups_searched(gpointer result, const GError *error, gpointer user)
 {
     Request *request = user;
-    g_autoptr(json_t) warnings = result ? result : json_array();
+    g_autoptr(json_t) warnings = result;
+    STRINGS_EACH (warning, wire_strings_from_json(warnings))
+        request_warn(request, "%s", warning);
     if (error)
-        wire_array_add_printf(warnings,
-                              "backups may still need the key %s, so keep its key file: %s",
-                              request->object, error->message);
+        request_warn(request, "backups may still need the key %s, so keep its key file: %s",
+                     request->object, error->message);
 
-    json_t *answer = json_object();
-    if (json_array_size(warnings) > 0)
-        json_object_set(answer, "warnings", warnings);
-    request_reply_with_result(request, answer);
+    remove_key_unless_preview(request);
 }
 
-static void on_key_removed(guint64 revision, const GError *error, gpointer user)
+static void serve_backup_key_remove(Request *request)
 {
-    Request *request = user;
-    g_autoptr(json_t) key = g_dataset_remove_no_notify(request, REMOVED_KEY);
-    if (error) {
-        request_answer_on_store_commit(revision, error, request);
+    request->object = g_strdup(backup_key_remove_params(request->params).name);
+    g_autoptr(json_t) keys = encryption_list_keys(request->agent->store);
+    g_autoptr(json_t) key =
+        json_deep_copy(find_encryption_key(keys, request->object, "name", NULL));
+    if (!key) {
+        remove_key_unless_preview(request); /* which reports that */
         return;
     }
 
@@ -343,12 +356,6 @@ static void on_key_removed(guint64 revision, const GError *error, gpointer user)
                               find_backups_that_need_key,
                               key_search_json(&(KeySearch){.catalog = catalog, .key = key}),
                               on_backups_searched, request);
-}
-
-static void serve_backup_key_remove(Request *request)
-{
-    request->object = g_strdup(backup_key_remove_params(request->params).name);
-    audit_and_commit_document_change(request, build_key_removal_transaction, on_key_removed);
 }
 
 /* ---- choosing a storage's key ---- */

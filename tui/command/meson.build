@@ -21,6 +21,7 @@ command_sources += files(
   'upload.c',
   'backup/backup.c',
   'backup/files.c',
+  'backup/keys.c',
   'cluster/ceph.c',
   'cluster/cluster.c',
   'cluster/compat.c',

@@ -1,5 +1,6 @@
 #include "tui/command/table.h"
 
+#include "tui/command/backup/keys.h"
 #include "tui/command/cluster/invite.h"
 #include "tui/command/context.h"
 #include "tui/command/extra_parameters.h"
@@ -232,6 +233,7 @@ static const Command commands[] = {
     {"backup", "keys", command_list_rows_from_given_nodes, "backup.keys", "keys"},
     {"backup", "key-create", command_call_and_print_text, "backup.key_create", "file"},
     {"backup", "key-export", command_call_and_print_text, "backup.key_export", "file"},
+    {"backup", "key-remove", command_backup_key_remove, "backup.key_remove", .confirms = true},
     {"backup", "restore-settings", command_call_and_print_text, "backup.restore_settings",
      "report"},
     {"backup", "adopt", command_call_and_print_text, "backup.adopt", "report"},

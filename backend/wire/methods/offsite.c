@@ -92,8 +92,11 @@ const WireMethod wire_methods_offsite[] = {
     CHANGE("backup.key_export", ADMIN, PARAMETERS(KNOWN_KEY, PROTECTS),
            "prints a key's file, to keep in a safe place",
            "fingerprint, and file, the text of the key file", .documents = true),
-    STORED_COMMAND("backup.key_remove", ADMIN, PARAMETERS(KNOWN_KEY),
-                   "removes a key that no storage encrypts with", "an empty object",
+    STORED_COMMAND("backup.key_remove", ADMIN,
+                   PARAMETERS(KNOWN_KEY, {"preview", WIRE_TYPE_BOOLEAN, .since = "0.5.0",
+                                          .help = "only warn of the backups that need it"}),
+                   "removes a key that no storage encrypts with",
+                   "warnings, if backups on this node's storages need it",
                    .loses = "without a copy of its key file, the backups that it has encrypted "
                             "can never be read again"),
     STORED_COMMAND("backup.encrypt", ADMIN, encrypt_parameters,

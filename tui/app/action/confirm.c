@@ -73,6 +73,13 @@ static void add_sentence(GString *text, const char *words)
     text->str[begins] = g_ascii_toupper(text->str[begins]);
 }
 
+static void append_warnings(GString *text, const json_t *reply)
+{
+    JSON_EACH (warning, json_object_get(reply, "warnings"))
+        if (json_is_string(warning))
+            g_string_append_printf(text, FORM_WARNING "%s\n", json_string_value(warning));
+}
+
 static void show_confirmation(PendingAction *pending, const char *before, const char *after)
 {
     const Action *action = pending->action;
@@ -156,9 +163,7 @@ static void describe_rollback_plan(const PendingAction *pending, const json_t *p
     JSON_EACH (remark, json_object_get(plan, "remarks"))
         if (json_is_string(remark))
             g_string_append_printf(text, "- %s\n", json_string_value(remark));
-    JSON_EACH (warning, json_object_get(plan, "warnings"))
-        if (json_is_string(warning))
-            g_string_append_printf(text, FORM_WARNING "%s\n", json_string_value(warning));
+    append_warnings(text, plan);
 }
 
 /* Handles the rollback plan. Keys typed while waiting are dropped, so that the user cannot
@@ -214,7 +219,7 @@ static void on_snapshots(const json_t *result, const GError *error, gpointer use
                             pending);
 }
 
-/* ---- deletion by retention rules ---- */
+/* ---- previews ---- */
 
 static void on_preview_reply(const json_t *preview, const GError *error, gpointer user)
 {
@@ -252,6 +257,34 @@ static void on_preview_reply(const json_t *preview, const GError *error, gpointe
     }
 
     show_confirmation(pending, victims->str, "");
+}
+
+/* An agent before 0.5.0 refuses to preview the removal of a key. */
+static void on_key_preview_reply(const json_t *preview, const GError *error, gpointer user)
+{
+    PendingAction *pending = user;
+    pending_action_mark_rpc_done(pending);
+    g_autoptr(GArray) held = pending_action_steal_typeahead(pending);
+
+    const bool refused = error && wire_error_code(error) != WIRE_ERROR_PARAMS;
+    if (held && refused)
+        console_show_refusal(pending->console, pending->action, pending->name, error->message);
+    if (!held || refused) {
+        pending_action_free(pending);
+        return;
+    }
+
+    g_autoptr(GString) warnings = g_string_new(NULL);
+    append_warnings(warnings, preview);
+    show_confirmation(pending, NULL, warnings->str);
+}
+
+static void request_preview(PendingAction *pending, RpcReply on_reply)
+{
+    json_t *params = action_copy_accepted_params(pending->action, pending->params);
+    wire_set_boolean(params, "preview", TRUE);
+    pending_action_start_key_buffering(pending);
+    pending_action_send_rpc(pending, pending->action->method, params, on_reply, pending);
 }
 
 /* Returns a warning that names the guests of the node to be removed, or NULL if it has none. */
@@ -302,10 +335,9 @@ void confirm_and_send_action(PendingAction *pending)
             json_pack("{s:O*}", "guest", json_object_get(pending->params, "guest")),
             on_snapshots, pending);
     } else if (action->victims && action_data_loss_warning(action, pending->params)) {
-        json_t *params = action_copy_accepted_params(action, pending->params);
-        wire_set_boolean(params, "preview", TRUE);
-        pending_action_start_key_buffering(pending);
-        pending_action_send_rpc(pending, action->method, params, on_preview_reply, pending);
+        request_preview(pending, on_preview_reply);
+    } else if (action == action_find("backup.key.remove") && !pending->subjects) {
+        request_preview(pending, on_key_preview_reply);
     } else if (action_needs_typed_name(action, pending->params) ||
                action_needs_confirmation(action, pending->typed != NULL)) {
         g_autofree char *orphans = action == action_find("cluster.remove")
