@@ -50,12 +50,15 @@ json_t *backup_claims_read(const Agent *agent, const char *guest)
     g_autoptr(json_t) identities = read_identities(agent, guest);
     g_autoptr(json_t) doubted = guest ? NULL : guest_identity_list_doubted(agent->guests);
     g_autoptr(json_t) partings = cluster_partings_read(agent->store);
+    const gboolean is_cut_off =
+        !store_is_standalone(agent->store) && store_state(agent->store) != STORE_WORKING;
 
     return backup_claims_json(&(BackupClaims){.cluster = cluster,
                                               .identities = identities,
                                               .adopted = adopted,
                                               .doubted = doubted,
-                                              .partings = partings});
+                                              .partings = partings,
+                                              .cut_off = is_cut_off ? agent->node : NULL});
 }
 
 guint64 backup_adoptions_get_revision(const Agent *agent)

@@ -24,10 +24,11 @@
  * node keeps that when it founds a cluster, and gets another when it joins or leaves one; its
  * guests keep their identities. identities: by guest ID. adopted: the document above.
  * doubted: the IDs of guests whose backups nothing prunes (guest/inventory/identity.h).
- * partings: from cluster_partings_read().
+ * partings: from cluster_partings_read(). cut_off: this node's name, if it has no quorum.
  * `claims` is any object with these members, such as a task's parameters. */
 #define BACKUP_CLAIMS(X)                                                                       \
-    X(STRING, cluster) X(JSON, identities) X(JSON, adopted) X(JSON, doubted) X(JSON, partings)
+    X(STRING, cluster)                                                                         \
+    X(JSON, identities) X(JSON, adopted) X(JSON, doubted) X(JSON, partings) X(STRING, cut_off)
 WIRE_STRUCT(BackupClaims, backup_claims, BACKUP_CLAIMS)
 
 /* Returns BackupClaims.cluster (g_free). */

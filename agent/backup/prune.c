@@ -57,6 +57,20 @@ static void keep_as_foreign(json_t *row, const Backup *backup)
     backup_prune_mark_kept(row, "other cluster");
 }
 
+/* A node without quorum may be saving the stale original of a guest that was recovered. */
+static gboolean needs_quorum(const json_t *claims, const Backup *backup)
+{
+    const char *cut_off = backup_claims(claims).cut_off;
+    const char *maker = backup_origin_of(backup).node;
+    return cut_off && maker && !g_str_equal(maker, cut_off);
+}
+
+static void keep_until_quorum(json_t *row)
+{
+    wire_set_boolean(row, "surplus", TRUE);
+    backup_prune_mark_kept(row, "no quorum");
+}
+
 static void plan_guest_backup_retention(const json_t *claims, const PruneKeep *keep,
                                         GPtrArray *group, json_t *rows)
 {
@@ -74,6 +88,8 @@ static void plan_guest_backup_retention(const json_t *claims, const PruneKeep *k
         else if (wire_array_has(backup_claims(claims).doubted,
                                 backup_group_guest_id(backup->group)))
             backup_prune_mark_kept(row, "identity in doubt");
+        else if (!reason[i] && needs_quorum(claims, backup))
+            keep_until_quorum(row);
         else if (!reason[i] && backup->locked_until)
             keep_while_locked(row, backup);
         else if (!reason[i] && !backup_holds_check_removal(backup->name, NULL))
@@ -290,6 +306,8 @@ guint backup_prune_apply(BackupStore *store, json_t *rows, const Job *job, GErro
         g_autoptr(GError) failure = NULL;
         if (json_object_get(row.json, "locked_until"))
             job_log(job, "%s stays: it is %s", row.id, row.why);
+        if (row.surplus && !row.other_cluster)
+            job_log(job, "%s stays: %s", row.id, row.why);
         if (WIRE_OR(row, kept, TRUE))
             continue;
 

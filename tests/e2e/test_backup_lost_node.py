@@ -96,10 +96,14 @@ def return_alone(lab):
     lab("fault", "on", "node2")
     two = lab.agent_session("node2")
     until(lambda: two.guest("shop"), "node2 has found its guest")
+    await_storage(two)
+    job(two, "shop")
+    kept = backups(one, "shop")
+    same("without quorum, a job prunes only its own node's backups", (False, True), (earlier in kept, real in kept))
+
     leave(two, "node2", alone=True)
     stale = back_up(two, "shop")
-    same("the survivor does not count the stale guest's backup", {earlier: False, real: False, stale: True},
-         backups(one, "shop"))
+    same("the survivor does not count the stale guest's backup", {**kept, stale: True}, backups(one, "shop"))
     holds("the returned node's job warns", "gantry backup adopt", job(two, "shop").get("warnings"))
     same("and spares the survivor's backup", True, backups(two, "shop").get(real))
 

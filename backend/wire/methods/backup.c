@@ -333,7 +333,7 @@ FIELDS(pruned_backup_fields, FIELD("id", TEXT, "its identifier", "BACKUP"),
        FIELD("other_cluster", BOOLEAN, "it is another cluster's, and so is kept",
              .since = "0.5.0"),
        FIELD("cluster", STRING, "if so, that cluster's ID", .since = "0.5.0"),
-       FIELD("surplus", BOOLEAN, "if so, the rules would not keep it in that cluster",
+       FIELD("surplus", BOOLEAN, "it is spared, though the rules would not keep it",
              .since = "0.5.0"));
 
 const WireMethod wire_methods_backup[] = {
