@@ -10,7 +10,7 @@ import lib
 
 COMMITS = {"0.4.0": "1ea5bc514", "0.3.0": "19fec94ab", "0.2.0": "1d4fb629", "0.1.0": "c2e9899", "preview": "1d850a4"}
 # The setting compat of a cluster that was upgraded from each.
-SETTING = {"0.3.0": "0.3", "0.2.0": "0.2", "0.1.0": "0.1", "preview": "0.1"}
+SETTING = {"0.4.0": "none", "0.3.0": "0.3", "0.2.0": "0.2", "0.1.0": "0.1", "preview": "0.1"}
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "gantry-lab"
 BUILD_RELEASE = """
 meson setup build -Doptimization=0 -Ddebug=false -Dtests=false
