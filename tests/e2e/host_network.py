@@ -130,7 +130,7 @@ def undone(server):
     cancelled("the change is cancelled", rpc, task)
     same("the file, links, addresses and routes are as before, also those set by hand", before, server.snapshot())
     # ifupdown2 goes on after a command that fails, so there the change ends because nobody confirms it.
-    code = "timeout" if "ifupdown2" in lab.run("ifup", "--version") else "failed"
+    code = "timeout" if "ifupdown2" in lab.run("realpath", "/sbin/ifup") else "failed"
     refused("a command that fails ends the change", code, "the earlier network is back", rpc, "network.set",
             network="eth0", options=["address=198.51.100.1/24", "pre-up=false"])
     refused("so does what the kernel does not show, though ifup is content", "failed",
@@ -212,7 +212,7 @@ def static(server):
     lab.run("ip", "route", "add", "203.0.113.0/24", "via", f"{net}.251")
     undone(server)
     new_mac_address(server, "eth0")
-    if "ifupdown2" in lab.run("ifup", "--version"):
+    if "ifupdown2" in lab.run("realpath", "/sbin/ifup"):
         mac_address_only_while_down(server)
     holds("a route that no file has is pointed out", "203.0.113.0/24 is in no interfaces file", bridged(server).stderr)
     with_guest(server)
