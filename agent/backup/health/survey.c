@@ -106,6 +106,15 @@ static json_t *identify_rows(const SurveyOrder *order, json_t *rows, GError **er
     return g_steal_pointer(&origins);
 }
 
+/* A backup that was pruned before its manifest could be read may have been anybody's. */
+static gboolean has_unknown_origin(const SurveyOrder *order, const json_t *origins,
+                                   const SurveyedBackup *row)
+{
+    if (!row->anonymous || row->damaged || json_object_get(origins, row->id))
+        return FALSE;
+    return g_str_equal(find_id_holder(order, row->group).node, order->node);
+}
+
 /* Number and time decide for a backup that identifies no guest. */
 static gboolean is_of_present_guest(const SurveyOrder *order, const SurveyedBackup *row)
 {
@@ -190,7 +199,7 @@ gpointer backup_survey_storage(gpointer data, GError **error)
     g_autoptr(json_t) good_days = json_object();
     g_autoptr(json_t) bad_days = json_object();
     WIRE_EACH (surveyed_backup, row, rows) {
-        if (!is_of_present_guest(&order, &row))
+        if (has_unknown_origin(&order, origins, &row) || !is_of_present_guest(&order, &row))
             continue;
 
         const NewestBackup backup = {.guest = backup_group_guest_id(row.group),
