@@ -96,7 +96,8 @@ static guint retry_delay(guint attempt)
     /* attempt is 0 when an established connection is lost. */
     guint doubled = MAX(attempt, 1) - 1;
     guint pause = MIN(PAUSE_FIRST << MIN(doubled, 6), PAUSE_MAX);
-    return pause - pause / 8 + (guint)g_random_int_range(0, (gint32)(pause / 4) + 1);
+    guint jitter = pause / 8;
+    return pause - jitter + (guint)g_random_int_range(0, (gint32)(2 * jitter) + 1);
 }
 
 /* Steals the error. */

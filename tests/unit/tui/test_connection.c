@@ -276,6 +276,8 @@ static void test_rpc_calls(Fixture *fixture, gconstpointer unused)
 static void test_rpc_deadline_and_cancel(Fixture *fixture, gconstpointer unused)
 {
     RpcClient *client = fixture->client;
+    expect(fixture->story, "ready:n1:rico:admin ");
+
     gint64 forgotten = rpc_call(client, "mute", NULL, 1, on_reply, fixture);
     rpc_cancel(client, forgotten);
     rpc_call(client, "mute", NULL, 60, on_reply, fixture);
