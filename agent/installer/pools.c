@@ -156,6 +156,49 @@ static void list_btrfs_volumes(json_t *pool, const char *path)
     json_object_set_new(pool, "volumes", wire_array_from_strv(names));
 }
 
+/* ---- journals and caches on other disks ---- */
+
+/* tag: the one of blkid that has the UUID of the device's other half, if there is one. */
+static void add_journalled(Survey *self, Device device, const char *tag, const char *label)
+{
+    if (!device.path)
+        return;
+
+    const char *argv[] = {"blkid",    "--probe", "--match-tag", tag,
+                          "--output", "value",   device.path,   NULL};
+    g_autofree char *other = NULL;
+    if (!program_run(argv, QUERY_SECONDS, &other, NULL))
+        return;
+    if (!*other)
+        return;
+
+    json_t *pool = ensure_labelled_pool(self, "file system and journal", other, label);
+    add_all(json_object_get(pool, "disks"), device.disks);
+}
+
+/* A cache may have writes that its backing disks lack. Their superblocks all name the set,
+ * which blkid does not report. */
+static void add_bcache_member(Survey *self, Device device)
+{
+    enum { SET_UUID_OFFSET = 4096 + 56 };
+    if (!device.path)
+        return;
+
+    g_auto(Descriptor) member = open(device.path, O_RDONLY | O_CLOEXEC);
+    if (member < 0)
+        return;
+
+    guint64 set = 0; /* half of the UUID; a detached disk has zeros */
+    if (io_pread_up_to(member, &set, sizeof set, SET_UUID_OFFSET) != (ssize_t)sizeof set)
+        return;
+    if (!set)
+        return;
+
+    g_autofree char *id = g_strdup_printf("%016" G_GINT64_MODIFIER "x", GUINT64_FROM_BE(set));
+    json_t *pool = ensure_pool(self, "bcache set", id, id);
+    add_all(json_object_get(pool, "disks"), device.disks);
+}
+
 /* ---- what a signature tells ---- */
 
 static gboolean is_array_member(const char *type)
@@ -171,6 +214,8 @@ static void add_content(Survey *self, Device device, const json_t *signature)
 
     if (text_is_any(type, "crypto_LUKS", "bcache", "drbd", "DM_integrity"))
         add_all(self->hidden, device.disks);
+    if (g_str_equal(type, "xfs_external_log"))
+        add_journalled(self, device, "LOGUUID", label);
     if (!*uuid)
         return;
 
@@ -182,6 +227,12 @@ static void add_content(Survey *self, Device device, const json_t *signature)
         list_btrfs_volumes(ensure_labelled_pool(self, type, uuid, label), device.path);
     else if (g_str_equal(type, "zfs_member"))
         ensure_labelled_pool(self, "zfs", uuid, label);
+    else if (g_str_equal(type, "VMFS_volume_member"))
+        ensure_labelled_pool(self, "VMFS datastore", uuid, label);
+    else if (g_str_equal(type, "bcache"))
+        add_bcache_member(self, device);
+    else if (text_is_any(type, "ext3", "ext4"))
+        add_journalled(self, device, "EXT_JOURNAL", label);
 }
 
 /* ---- RAID arrays ---- */

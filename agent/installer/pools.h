@@ -1,5 +1,5 @@
-/* installer/pools - the volume groups, Ceph OSDs, ZFS pools, btrfs file systems and RAID arrays
- * on a machine's disks, as their labels describe them.
+/* installer/pools - whatever can span several of a machine's disks, such as a volume group or a
+ * RAID array, as its labels describe it.
  *
  * backend/disk/pools.h knows only what is imported, mounted or assembled, and on the medium
  * nothing is. This module starts no pool either, and writes to no disk. */

@@ -1,6 +1,7 @@
 /* The programs that the agent runs, and the Debian package of each. tests/lib/programs.py checks
  * that no program is missing here, and that debian/control names each package. */
 {"apt-get", "apt"},
+{"blkid", "util-linux"},
 {"bridge", "iproute2"},
 {"btrfs", "btrfs-progs"},
 {"bwrap", "bubblewrap"},

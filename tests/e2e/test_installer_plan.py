@@ -2,8 +2,8 @@
 """test_installer_plan.py - the installer names every disk that loses data, and stops unless somebody has agreed.
 
 A node poses as the booted medium. Its lsblk shows only the case's loop devices, as disks, and the programs that would
-make the new system fail. LVM and btrfs write their own labels. Those of md and ZFS are written here, since their tools
-need drivers that the lab's kernel may lack.
+make the new system fail. The labels of md, ZFS, VMFS and bcache are written here, since their tools need drivers that
+the lab's kernel may lack, or would change this machine's initrd.
 """
 import re
 import struct
@@ -108,6 +108,16 @@ def label_for_zfs(lab, disk, name, guid):
     write(lab, disk, 0, 2 * ((bytes(16 << 10) + pairs).ljust(128 << 10, b"\0") + 4 * uberblock).ljust(256 << 10, b"\0"))
 
 
+def crc64(data):
+    """CRC-64/WE, which newer versions of blkid check."""
+    value = ones = (1 << 64) - 1
+    for byte in data:
+        value ^= byte << 56
+        for _ in range(8):
+            value = (value << 1 & ones) ^ (0x42f0e1eba9ea3693 if value >> 63 else 0)
+    return value ^ ones
+
+
 def volume_group(lab):
     first, second, namesake = machine(lab, 3)
     make_group(lab, "pve", first, second, options="--pvmetadatacopies 0")
@@ -161,6 +171,32 @@ def zfs(lab):
     check_plan(lab, "the plan has the pool's other disk", [first], [second], [other], ["tank"])
 
 
+def vmfs(lab):
+    first, second, other = machine(lab, 3)
+    for disk, volume in (first, b"7"), (second, b"7"), (other, b"8"):
+        header = struct.pack("<2I122x16s", 0xc001d00d, 6, uuid.uuid4().bytes)
+        write(lab, disk, MIB, header.ljust(532, b"\0") + volume + b"c0ffee0-12345678-9abc-001122334455")
+    check_plan(lab, "the plan has the datastore's other extent", [first], [second], [other], ["VMFS"])
+
+
+def bcache(lab):
+    cache, backing, other = machine(lab, 3)
+    magic = uuid.UUID("c68573f6-4e1a-45ca-8265-f57f48ba6d81").bytes
+    for disk, version, cache_set in (cache, 0, b"a"), (backing, 1, b"a"), (other, 1, b"b"):
+        block = struct.pack("<2Q16s16s16s136x", 8, version, magic, uuid.uuid4().bytes, 16 * cache_set)
+        write(lab, disk, 4096, struct.pack("<Q", crc64(block)) + block)
+    check_plan(lab, "a disk is damaged with its cache", [cache], [backing], [other], ["bcache"])
+
+
+def external_journals(lab):
+    journal, ext4, log, xfs, other = disks = machine(lab, 5)
+    lab.sh("""set -e; mkfs.ext4 -q -b 4096 -O journal_dev /dev/$1 8M
+        mkfs.ext4 -q -b 4096 -L mail -J device=/dev/$1 /dev/$2 64M
+        mkfs.xfs -q -l logdev=/dev/$3,size=64m /dev/$4; mkfs.ext4 -q /dev/$5 64M""", *disks)
+    check_plan(lab, "ext4 is damaged with its journal", [journal], [ext4], [log, xfs, other], ["mail"])
+    check_plan(lab, "and XFS with its log", [log], [xfs], [journal, ext4, other], ["journal"])
+
+
 def group_on_array(lab):
     first, second, extension, other = machine(lab, 4)
     make_group(lab, "stacked", make_array(lab, "old:0", first, second), extension)
@@ -202,5 +238,5 @@ def with_answers(lab):
               (signatures(lab, first), signatures(lab, second)) == ([], ["linux_raid_member"]), ended)
 
 
-lib.run_cases([volume_group, thin_pool_on_partition, ceph, btrfs, zfs, group_on_array, hidden_member, with_yes,
-               with_answers], prepare=prepare)
+lib.run_cases([volume_group, thin_pool_on_partition, ceph, btrfs, zfs, vmfs, bcache, external_journals, group_on_array,
+               hidden_member, with_yes, with_answers], prepare=prepare)
