@@ -124,5 +124,17 @@ def failing_disk(lab):
     refused("an I/O error is not salvaged", "storage", "", rpc, "backup.restore", backup=backup, salvage=True)
     same("and marks nothing", "good", state(rpc, backup, "usb"))
 
+    def alarms():
+        return [row["text"] for row in rpc.call("alarm.list")["alarms"] if row["id"] == "backup-damaged/usb"]
+
+    same("a verification fails, and finds no damage", ("failed", "unreadable"),
+         (rpc.task("backup.verify", storage="usb")["state"], state(rpc, backup, "usb")))
+    text = lib.until(alarms, "there is an alarm")[0]
+    check("nor does the alarm claim any", "shaky" in text and "damaged" not in text, text)
+
+    lab.run("umount", first_chunk(lab, backup, "/srv/local/usb/backup"))
+    lib.done("with the disk mended, it verifies", rpc, "backup.verify", storage="usb")
+    becomes("and the alarm ends", ("good", []), lambda: (state(rpc, backup, "usb"), alarms()))
+
 
 lib.run_cases([private_chunk, private_files, private_newest, real_damage, failing_disk], prepare=prepare)

@@ -65,25 +65,40 @@ static void add_problem(const Checkup *checkup, const char *key, const char *obj
 
 static void check_storage(const Checkup *checkup, const char *storage, const json_t *survey)
 {
-    g_autoptr(GPtrArray) names = g_ptr_array_new_with_free_func(g_free);
+    g_autoptr(GPtrArray) damaged = g_ptr_array_new_with_free_func(g_free);
+    g_autoptr(GPtrArray) unreadable = g_ptr_array_new_with_free_func(g_free);
     g_autoptr(json_t) ids = json_array();
     WIRE_EACH (cluster_guest_item, guest, checkup->guests) {
         const NewestBackup newest = find_newest_on_storage(survey, guest.id);
-        if (newest.damaged && newest.time == find_newest_time(checkup, guest.id)) {
-            text_array_add_printf(names, "%s %s", guest.id, guest.name);
-            wire_array_add(ids, guest.id);
-        }
+        if (!newest.damaged || newest.time != find_newest_time(checkup, guest.id))
+            continue;
+
+        text_array_add_printf(newest.unreadable ? unreadable : damaged, "%s %s", guest.id,
+                              guest.name);
+        wire_array_add(ids, guest.id);
     }
-    if (names->len == 0)
+    if (json_array_size(ids) == 0)
         return;
 
+    g_autoptr(GString) text = g_string_new(NULL);
+    if (damaged->len > 0) {
+        g_autofree char *guests = join_names(damaged);
+        text_append_item(
+            text, "; ",
+            "the newest backup of %s on storage %s is damaged: take a new one, and "
+            "check the others with 'gantry backup verify --storage %s'",
+            guests, storage, storage);
+    }
+    if (unreadable->len > 0) {
+        g_autofree char *guests = join_names(unreadable);
+        text_append_item(text, "; ",
+                         "storage %s failed to read the newest backup of %s: check its disk or "
+                         "connection, then run 'gantry backup verify --storage %s'",
+                         storage, guests, storage);
+    }
+
     g_autofree char *key = g_strconcat("backup-damaged/", storage, NULL);
-    g_autofree char *guests = join_names(names);
-    g_autofree char *text =
-        g_strdup_printf("the newest backup of %s on storage %s is damaged: take a new one, and "
-                        "check the others with 'gantry backup verify --storage %s'",
-                        guests, storage, storage);
-    add_problem(checkup, key, storage, text, ids);
+    add_problem(checkup, key, storage, text->str, ids);
 }
 
 static void check_writers(const Checkup *checkup, const char *storage, const json_t *survey)

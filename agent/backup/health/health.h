@@ -3,8 +3,10 @@
 
 #include "agent/schedule/schedules.h"
 
-/* A guest's newest finished backup on one storage. */
-#define NEWEST_BACKUP(X) X(TEXT, guest) X(INTEGER, time) X(BOOLEAN, damaged)
+/* A guest's newest finished backup on one storage.
+ * damaged: it does not count as good. unreadable: only because its storage failed a read. */
+#define NEWEST_BACKUP(X)                                                                       \
+    X(TEXT, guest) X(INTEGER, time) X(BOOLEAN, damaged) X(BOOLEAN, unreadable)
 WIRE_STRUCT(NewestBackup, newest_backup, NEWEST_BACKUP)
 
 /* The last successful listing of a storage, which began at `time`, in seconds since 1970.
@@ -27,7 +29,7 @@ WIRE_STRUCT(BackupProblem, backup_problem, BACKUP_PROBLEM)
 /* Returns a new object with a BackupProblem for each alarm key that applies to this node's
  * guests:
  *
- *    backup-damaged/STORAGE   a guest's newest backup is there, and is damaged
+ *    backup-damaged/STORAGE   a guest's newest backup is there, and is damaged or unreadable
  *    backup-writers/STORAGE   another cluster writes to a guest's group there
  *    backup-stale/JOB         a guest has no backup from the job's last run or later
  *

@@ -16,7 +16,8 @@ enum { WRITER_LIFETIME = 8 * 86400 };
     X(TEXT, group)                                                                             \
     X(INTEGER, time)                                                                           \
     X(BOOLEAN, damaged)                                                                        \
-    X(BOOLEAN, anonymous) X(STRING, cluster) X(STRING, node) X(STRING, identity) X(STRING, uuid)
+    X(BOOLEAN, unreadable) X(BOOLEAN, anonymous) X(STRING, cluster) X(STRING, node)            \
+        X(STRING, identity) X(STRING, uuid)
 WIRE_STRUCT(SurveyedBackup, surveyed_backup, SURVEYED_BACKUP)
 
 static BackupOwner find_id_holder(const SurveyOrder *order, const char *group)
@@ -43,10 +44,12 @@ static json_t *describe_backup(const Backup *backup, gconstpointer order)
         return NULL;
 
     const BackupOrigin origin = backup_origin_of(backup);
+    const gboolean unreadable = g_str_equal(backup_get_state_name(backup), "unreadable");
     return surveyed_backup_json(&(SurveyedBackup){.id = backup->name,
                                                   .group = backup->group,
                                                   .time = backup->time,
                                                   .damaged = backup_is_damaged(backup),
+                                                  .unreadable = unreadable,
                                                   .anonymous = backup->manifest && !origin.uuid,
                                                   .cluster = origin.cluster,
                                                   .node = origin.node,
@@ -204,7 +207,8 @@ gpointer backup_survey_storage(gpointer data, GError **error)
 
         const NewestBackup backup = {.guest = backup_group_guest_id(row.group),
                                      .time = row.time,
-                                     .damaged = row.damaged};
+                                     .damaged = row.damaged,
+                                     .unreadable = row.unreadable};
         backup_days_add(backup.damaged ? bad_days : good_days, backup.guest, backup.time,
                         began);
         if (!backup.damaged && backup.time > wire_get_integer(good, backup.guest, 0))
