@@ -25,7 +25,7 @@ CLUSTER_PAGES = ("clusters", "command-line", "migration", "placement", "replicat
 TESTED_ELSEWHERE = ("drills", "rented-server")  # test_drills.py, test_network_rented.py
 NOT_RUN = {
     r"storage add \w+ (btrfs|nfs|rbd|cifs|iscsi|lvm|pbs) ": "needs that file system or server",
-    r" --lock-days ": "needs an S3 server: test_backup_s3.py",
+    r" --lock-days |key-export vault ": "needs an S3 server: test_backup_s3.py",
     r"storage (scan iscsi|show san)|san:lun-": "needs a SAN",
     r"gantry ceph init ": "needs Ceph's daemons: test_ceph.py",
     r"gantry notify |--ping ": "needs a mail server or the internet",
@@ -41,8 +41,9 @@ NOT_RUN = {
 CALL = re.compile(r"(^|\| |\$\()(gantry|qm|pct|pvesh) ")
 # How a command ends without an agent, a terminal and its input files, once the parser has accepted it.
 PARSED = re.compile(r"no socket /nowhere|needs? a terminal|: --confirm NAME|arguments, not with -H|"
-                    r"has a gantry-agent_VERSION|cannot read node2\.yaml")
-NO_COMMANDS = ("gantry [-H NODE] NOUN VERB [ARGUMENTS]", "gantry root@node1", "gantry clone")  # two are nodes
+                    r"has a gantry-agent_VERSION|cannot read node2\.yaml|works only on this machine")
+NO_COMMANDS = ("gantry [-H NODE] NOUN VERB [ARGUMENTS]", "gantry --plain",
+               "gantry root@node1", "gantry clone")  # these two are nodes
 
 # What the reader has or answers in the place of the example's words: page, pattern, replacement.
 OURS = [
@@ -93,7 +94,8 @@ SCENES = {
                            "mv /mnt/pve/nas/dump/{*,vzdump-qemu-100-2026_12_17-20_00_00}.vma.zst; remove_guests",
         "restore-settings": "remove_guests; gantry schedule rm nightly",
     },
-    "backup-server": {"key-create": "store usb; store offsite; vm web; gantry backup run web --storage usb"},
+    "backup-server": {"key-create": "store usb; store offsite; vm web; gantry backup run web --storage usb",
+                      "storage rm offsite": "gantry backup ls --storage offsite --json >copies.json"},
     "command-line": {
         "guest start": "gantry pool add shop; vm web; vm db; ct tried --number 105; ct till; "
                        "gantry guest set web tags=web; gantry guest set 105 tags=test; gantry guest set till pool=shop",
@@ -123,7 +125,7 @@ OUTCOMES = {
     "getting-started": "virsh list --autostart --name | grep -x web; lxc-info -sHn box | grep RUNNING; "
                        f"ls {IMAGES}/backup/{{vm/$(number web),ct/$(number box)}}/*/index.json.blob",
     "backup": "virsh domstate web; lxc-info -n box; gantry schedule show nightly",
-    "backup-server": "grep -c Scrypt main.key; gantry backup ls --storage offsite --json | jq -e '.[0].key'",
+    "backup-server": "grep -c Scrypt main.key; jq -e '.[0].key' copies.json",
     "clusters": "grep 'ring0_addr: 10.9.0.3' /etc/corosync/corosync.conf",
     "containers": "lxc-info -iHn web | grep -x 192.0.2.6; "
                   "lxc-attach -n web -- readlink /etc/localtime | grep Berlin",
