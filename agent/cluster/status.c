@@ -28,8 +28,10 @@ static json_t *store_status_of_node_json(const ClusterFacts *facts, guint node)
         facts->cluster_store ? cluster_store_peer_status(facts->cluster_store, node) : NULL;
     if (!peer)
         return json_null();
-    return json_pack("{s:s,s:I,s:I}", "state", store_state_to_string(peer->state), "revision",
-                     (json_int_t)peer->revision, "applied", (json_int_t)peer->applied);
+    return json_pack("{s:s,s:I,s:I,s:b}", "state", store_state_to_string(peer->state),
+                     "revision", (json_int_t)peer->revision, "applied",
+                     (json_int_t)peer->applied, "voting",
+                     cluster_store_has_vote(facts->cluster_store, node));
 }
 
 /* Adds the clock offset, which only other nodes have: this node is the reference. */

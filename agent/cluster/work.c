@@ -1,11 +1,13 @@
 #include "agent/cluster/work.h"
 
+#include "agent/task/agent_call.h"
 #include "backend/base/error.h"
 #include "backend/base/wait.h"
 #include "backend/ceph/downtime.h"
 #include "backend/corosync/key_change.h"
 #include "backend/corosync/quorum_device.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/results.h"
 
 #include <string.h>
 
@@ -55,6 +57,33 @@ gboolean cluster_task_add_node_to_conf(CorosyncText *conf, const char *name,
     return corosync_conf_add_node(conf, &node, error);
 }
 
+static gboolean votes_in_store(const ClusterTask *work, const char *node)
+{
+    g_autoptr(json_t) status =
+        task_call_agent(work->request, "cluster.status", json_object(), NULL);
+    const json_t *row = wire_array_find(cluster_status_result(status).nodes, "name", node);
+    return store_report(json_object_get(row, "store")).voting;
+}
+
+/* Until then the new node refuses changes, and does not make up for the loss of another. The
+ * join is committed, and goes on by itself, so a slow one is no failure. */
+static void await_vote_in_store(const ClusterTask *work, const char *node)
+{
+    enum { VOTE_SECONDS = 45 };
+    job_report_progress(work->job, -1, "waiting for the node to copy the cluster's settings");
+
+    Waiter waiter = waiter_with_retry_timeout(work->job, VOTE_SECONDS, G_USEC_PER_SEC / 10);
+    do {
+        if (votes_in_store(work, node))
+            return;
+    } while (wait_before_retry(&waiter));
+
+    job_warn(work->job,
+             "%s has joined, but cannot change the cluster's settings yet: see 'gantry cluster "
+             "status'",
+             node);
+}
+
 gboolean cluster_task_add_node(ClusterTask *work, GError **error)
 {
     const ClusterAddParams params = cluster_add_params(work->request->params);
@@ -64,8 +93,13 @@ gboolean cluster_task_add_node(ClusterTask *work, GError **error)
                                   .user = params.node,
                                   .waiting = "waiting for the node to join",
                                   .missing = missing};
-    return cluster_task_add_node_to_conf(work->target, params.node, addresses, error) &&
-           cluster_task_apply_corosync_conf(work, change, error);
+    if (!cluster_task_add_node_to_conf(work->target, params.node, addresses, error))
+        return FALSE;
+    if (!cluster_task_apply_corosync_conf(work, change, error))
+        return FALSE;
+
+    await_vote_in_store(work, params.node);
+    return TRUE;
 }
 
 gboolean cluster_task_remove_node(ClusterTask *work, GError **error)

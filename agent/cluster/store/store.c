@@ -182,6 +182,18 @@ const ClusterStorePeer *cluster_store_peer_status(const ClusterStore *self, guin
     return peer && peer->known ? &peer->status : NULL;
 }
 
+gboolean cluster_store_has_vote(const ClusterStore *self, guint node)
+{
+    const ConsensusMembers *members = store_get_consensus_members(self->agent->store);
+    if (!members)
+        return FALSE;
+
+    const ConsensusMember *member = consensus_members_find((ConsensusMembers *)members, node);
+    if (!member || member->removed)
+        return FALSE;
+    return member->votes > 0 && cluster_store_is_member_present(self, member);
+}
+
 gboolean cluster_store_is_leader(const ClusterStore *self)
 {
     return is_leader(self) || store_is_standalone(self->agent->store);

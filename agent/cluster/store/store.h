@@ -53,6 +53,9 @@ typedef struct {
     guint64 revision, applied;
 } ClusterStorePeer;
 const ClusterStorePeer *cluster_store_peer_status(const ClusterStore *self, guint node);
+/* Whether that node is online and counts towards the store's majority. A new node does so only
+ * once it has the documents, which is later than in corosync. */
+gboolean cluster_store_has_vote(const ClusterStore *self, guint node);
 
 /* Returns the node's store protocol version if it differs from ours, so that none of its
  * messages are understood; otherwise 0. */

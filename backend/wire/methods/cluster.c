@@ -118,7 +118,9 @@ FIELDS(member_fields, FIELD("name", TEXT, "its name"), FIELD("member", BOOLEAN, 
        FIELD("store", JSON, "its store, as below; null if its agent does not report"));
 
 FIELDS(store_report_fields, FIELD("state", TEXT, "working, or why the store is not working"),
-       FIELD("revision", INTEGER, "its revision"));
+       FIELD("revision", INTEGER, "its revision"),
+       FIELD("voting", BOOLEAN, "in a row of nodes: it counts towards the store's majority",
+             .since = "0.5.0"));
 
 FIELDS(quorum_device_status_fields, FIELD("host", TEXT, "the quorum device"),
        FIELD("voting", BOOLEAN, "it votes"));
