@@ -5,6 +5,7 @@
 #include "agent/core/api_serving.h"
 #include "agent/core/inventory.h"
 #include "agent/firewall/child.h"
+#include "agent/guest/recovery/start_gate.h"
 #include "agent/rpc/request.h"
 #include "agent/schedule/schedules.h"
 #include "agent/vnet/documents.h"
@@ -244,11 +245,11 @@ static gboolean may_filter_bridged_guests(const Agent *agent)
     return wire_array_find(guests, "state", "running") != NULL;
 }
 
-static gboolean has_backup_jobs(const Agent *agent)
+static gboolean needs_backups(const Agent *agent)
 {
     g_autoptr(json_t) jobs =
         agent->schedules ? schedule_table_to_json(agent->schedules, "backup.all") : NULL;
-    return json_array_size(jobs) > 0;
+    return json_array_size(jobs) > 0 || start_gate_advice_needs_backups(agent);
 }
 
 static gboolean never(const Agent *agent)
@@ -311,7 +312,7 @@ static const Source all_sources[] = {
     {"firewall", "firewall.status", .applies = agent_has_store},
     {"networks", "network.list", .applies = has_interfaces_file},
     {"jobs", "backup.jobs"},
-    {"backups", "backup.list", .applies = has_backup_jobs},
+    {"backups", "backup.list", .applies = needs_backups},
     {"recipients", "notify.list"},
     {"updates", "node.updates", .applies = should_query_apt_for_updates},
     {"kvm", .probe = probe_kvm},

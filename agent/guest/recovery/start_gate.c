@@ -394,11 +394,21 @@ static json_t *predict_marks(const Agent *agent, const json_t *backups)
     return json_pack("{s:o}", "saved", saved);
 }
 
+static gboolean is_in_cluster(const Agent *agent)
+{
+    return agent->guests && store_is_loaded(agent->store) && !store_is_standalone(agent->store);
+}
+
+gboolean start_gate_advice_needs_backups(const Agent *agent)
+{
+    return is_in_cluster(agent) && !nodes_know_marks(agent->guests, NULL);
+}
+
 json_t *start_gate_list_advice(const Agent *agent, const json_t *backups)
 {
     const GuestTable *table = agent->guests;
     json_t *advice = json_array();
-    if (!table || !store_is_loaded(agent->store) || store_is_standalone(agent->store))
+    if (!is_in_cluster(agent))
         return advice;
 
     g_autoptr(json_t) marks = predict_marks(agent, backups);

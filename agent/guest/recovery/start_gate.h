@@ -48,6 +48,8 @@ const char *start_doubt_describe(StartDoubt doubt);
 /* Returns a new array with a text for each guest that has local disks, and would still wait for
  * quorum at the next boot. backups: the rows of backup.list, or NULL. */
 json_t *start_gate_list_advice(const Agent *agent, const json_t *backups);
+/* Whether that advice depends on the backups. */
+gboolean start_gate_advice_needs_backups(const Agent *agent);
 
 /* Whether a mark can decide the start of that guest, which may be on any node. */
 gboolean start_gate_relies_on_marks(const GuestTable *table, int number);
