@@ -58,7 +58,8 @@ packages_disable_services() {
     [ $# -gt 0 ] || return 0
     dpkg-query -L "$@" | grep -E '^(/etc/init\.d|(/usr)?/lib/systemd/system)/[^/]+$' | while read -r file; do
         if [[ $file = /etc/init.d/* ]]; then
-            update-rc.d "${file##*/}" disable
+            # update-rc.d fails on a script that runs only at shutdown.
+            if grep -q '^# *Default-Start:.*[S2-5]' "$file"; then update-rc.d "${file##*/}" disable; fi
         else
             find /etc/systemd/system -lname "*/lib/systemd/system/${file##*/}" -delete
         fi
