@@ -107,6 +107,28 @@ def in_a_directory(lab):
     recover_beside(lab, 200, directory("chunks"), kind="ct")
 
 
+def after_a_careless_rehearsal(lab):
+    """The way out that docs/drills.md gives."""
+    production, spare = sites(lab, 205, directory("rehearsed"))
+    production.create("shop205")
+    production.back_up()
+    spare.run("backup.restore_all", to="local", guests=[spare.guest])
+    spare.job()
+    real, _ = production.job()
+
+    def problems():
+        for site in (production, spare):
+            site.run("backup.config", backup=real)
+        return production.sees_other_writer(), spare.sees_other_writer()
+
+    becomes("both have a problem", (True, True), problems)
+    for backup in production.foreign():
+        production.call("backup.delete", backup=backup)
+    spare.delete("shop205")
+    becomes("which ends without the spare's backups and guests", (False, False), problems)
+    same("production keeps its own", {real}, set(production.rows()))
+
+
 def as_archives(lab):
     recover_beside(lab, 210, directory("dumps"), format="vzdump")
 
@@ -253,5 +275,6 @@ def forming_a_cluster(lab):
     same("and a job prunes them", (1, None), (result["deleted"], result.get("warnings")))
 
 
-lib.run_cases([in_a_directory, as_archives, two_guests_with_one_number, recovery_names_omissions, copies, on_a_server,
-               increments, in_a_bucket, pruned_during_a_restore, forming_a_cluster], nodes=2, prepare=media)
+lib.run_cases([in_a_directory, after_a_careless_rehearsal, as_archives, two_guests_with_one_number,
+               recovery_names_omissions, copies, on_a_server, increments, in_a_bucket, pruned_during_a_restore,
+               forming_a_cluster], nodes=2, prepare=media)
