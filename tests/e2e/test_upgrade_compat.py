@@ -40,11 +40,20 @@ def install(lab, node, release):
     await_record(lab, node, release)
 
 
+def restart(lab, node, daemon, process):
+    def oldest():
+        return lab.try_run("pgrep", "-xo", process, node=node).stdout
+
+    before = until(oldest, f"the {daemon} runs")
+    lab.fault("term", daemon, node)
+    until(lambda: oldest() not in ("", before), f"the {daemon} is back")
+
+
 def switch(lab, node, release=None):
     """As the package does. Without a release: to today's build."""
     link(lab, node, release)
-    lab.fault("term", "keeper", node)
-    lab.fault("term", "launcher", node)
+    restart(lab, node, "keeper", "gantry-keeper")
+    restart(lab, node, "launcher", "gantryd-launche")
     await_record(lab, node, lab.agent_restart(node=node).hello["agent"])
 
 
