@@ -16,8 +16,8 @@ enum { WRITER_LIFETIME = 8 * 86400 };
     X(TEXT, group)                                                                             \
     X(INTEGER, time)                                                                           \
     X(BOOLEAN, damaged)                                                                        \
-    X(BOOLEAN, unreadable) X(BOOLEAN, anonymous) X(STRING, cluster) X(STRING, node)            \
-        X(STRING, identity) X(STRING, uuid)
+    X(BOOLEAN, unreadable)                                                                     \
+    X(BOOLEAN, anonymous) X(STRING, cluster) X(STRING, node) X(STRING, identity) X(STRING, uuid)
 WIRE_STRUCT(SurveyedBackup, surveyed_backup, SURVEYED_BACKUP)
 
 static BackupOwner find_id_holder(const SurveyOrder *order, const char *group)
