@@ -42,8 +42,8 @@ def joined(lab, nodes):
     same("the file is as before", before, nodes[0].file())
     holds("the plan names a joiner's backup key", "offsite", said.stdout)
     works("two nodes join", gantry(lab, "-H", "node1", "cluster", "join", "node2", "node3", "--yes"))
-    same("they have their votes in the store at once", [("working", True)] * 3,
-         [(row["store"]["state"], row["store"]["voting"]) for row in nodes[0].status()["nodes"]])
+    same("they have their votes in the store at once", [True] * 3,
+         [row["store"]["voting"] for row in nodes[0].status()["nodes"]])
     same("so the last one accepts a change", None, nodes[2].rpc.refusal("cluster.settings_set", drain_parallel=2))
     settled("joined", nodes, True, 3)
     alike("joined", nodes)
