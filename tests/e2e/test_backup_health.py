@@ -5,6 +5,18 @@ import lib
 from backup_servers import Server
 from lib import becomes, check, same
 
+# Prints the largest chunk of file data that all backups of a store need. Two backups of an unchanged container can
+# differ in their chunks, since the second reads those files again that were new at the first.
+SHARED_CHUNK = """
+import glob, sys
+sys.path[0] = "/opt/gantry/src/tests/lib"
+from datastore import Index, read
+needed = [{(size, digest.hex()) for _, size, digest in Index(read(path)).chunks}
+          for path in glob.glob(sys.argv[1] + "/ct/*/*/root.ppxar.didx")]
+_, name = max(set.intersection(*needed))
+print(f"{sys.argv[1]}/.chunks/{name[:4]}/{name}")
+"""
+
 
 def add_storage(lab, name):
     lab.gantry("storage", "add", name, "dir", "--path", f"/srv/local/{name}", "--content", "backup")
@@ -52,7 +64,7 @@ def damage_is_recorded(lab):
     for storage, (command, fault) in finders.items():
         add_storage(lab, storage)
         made = [back_up(rpc, "box", storage) for _ in range(2)]
-        lab.sh(f"chunk=$(ls -S /srv/local/$1/backup/.chunks/*/* | head -1); {fault}", storage)
+        lab.sh(f"chunk=$1; {fault}", lab.run("python3", "-c", SHARED_CHUNK, f"/srv/local/{storage}/backup"))
         ended = lab.try_run("sh", "-c", f"gantry backup {command}", "sh", made[1])
         check(f"{storage} fails", ended.returncode, ended)
         same("and marks both backups with that chunk", dict.fromkeys(made, "damaged"), states(rpc, storage))
