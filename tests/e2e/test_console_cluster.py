@@ -53,7 +53,10 @@ def joining(lab):
             gantry("-H", "node1", "cluster", "join", "--yes", "node3")
             console.shows(r"quorate 3/3", r"3/3 nodes", r"ct/\d+ +web3 +node3 +● ", patience=CLUSTER)
         with proves("and the events say who let it in"):
-            console.go("7", r"node3 joined the cluster +root|root.*node3 joined the cluster")
+            # This long event takes the room of the column By, so the user is in the details.
+            console.go("7", "web3 was renumbered")
+            console.go(["/", "object:node3 joined who:root", "Enter"], r"▌.*node3 joined the cluster", r"By +root")
+            console.escape()
         with proves("the cluster's own page shows votes, nodes and links"):
             console.go("C", "^╭─ Cluster ", r"Votes +3 of 3, 2 are needed", r"node2 +2 +● member", r"node3 +1 connected|node3 +\d +connected")
         with proves("a member that leaves goes from the console"):
