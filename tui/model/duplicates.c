@@ -288,7 +288,7 @@ static bool is_cluster_or_node_event(const Model *model, const ModelEvent *event
            (strcmp(event->object, "cluster") == 0 || model_node_by_name(model, event->object));
 }
 
-gboolean inventory_dedup_event_already_seen(const Model *model, ModelEvent *event)
+gboolean inventory_dedup_event_already_seen(Model *model, ModelEvent *event)
 {
     const GPtrArray *events = model->objects[OBJECT_EVENT];
     /* A restarted agent reports its stored events again, under new ids. */
@@ -306,8 +306,11 @@ gboolean inventory_dedup_event_already_seen(const Model *model, ModelEvent *even
             other->text != event->text || ABS(other->time - event->time) > SAME_EVENT)
             continue;
         /* Copy who caused the event: only the node that received the request knows that. */
-        if (!other->who && event->who)
+        if (!other->who && event->who) {
             other->who = g_ref_string_acquire(event->who);
+            model_notify_subscribers(model, MODEL_CHANGED, &other->base,
+                                     ~G_GUINT64_CONSTANT(0));
+        }
         return TRUE;
     }
     return FALSE;

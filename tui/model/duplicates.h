@@ -43,5 +43,6 @@ ModelObject *inventory_dedup_get_shown_copy(const Model *model, ModelObject *obj
 /* For a guest that was not found on the node given in `key`: returns the same guest as shown on
  * another node of that cluster, or NULL. */
 ModelObject *inventory_find_guest_on_other_node(const Model *model, const ModelGuest *key);
-/* Returns whether another cluster node has already reported this event with the same text. */
-gboolean inventory_dedup_event_already_seen(const Model *model, ModelEvent *event);
+/* Returns whether another cluster node has already reported this event with the same text.
+ * If only `event` names the user, the earlier report gets that name. */
+gboolean inventory_dedup_event_already_seen(Model *model, ModelEvent *event);

@@ -8,11 +8,13 @@ typedef struct {
     Model *model;
     gint64 seq[3];
     guint added, changed, gone; /* of guests, as told */
+    guint changed_events;
 } Fixture;
 
 static void on_change(ModelChange change, ModelObject *object, guint64 fields, gpointer user)
 {
     Fixture *self = user;
+    self->changed_events += object->kind == OBJECT_EVENT && change == MODEL_CHANGED;
     if (object->kind != OBJECT_GUEST)
         return;
 
@@ -258,6 +260,13 @@ static void test_told_by_several(void)
     tell_event(&self, 0, "node3", "lost", 1000);
     tell_event(&self, 1, "node3", "lost", 1002);
     g_assert_cmpuint(events->len, ==, 1);
+
+    /* The one node that knows the user may be the last to tell. */
+    tell(&self, 2,
+         "\"objects\":[{\"kind\":\"event\",\"id\":\"e\",\"object\":\"node3\","
+         "\"text\":\"lost\",\"time\":1001,\"who\":\"root\"}]");
+    g_assert_cmpstr(((const ModelEvent *)events->pdata[0])->who, ==, "root");
+    g_assert_cmpuint(self.changed_events, ==, 1);
 
     tell_event(&self, 1, "node3", "lost", 2000);
     g_assert_cmpuint(events->len, ==, 2);
