@@ -55,7 +55,8 @@ class Results:
 
 
 def note(text):
-    for line in str(text)[-8000:].splitlines():
+    # Without a screen's empty rows, which would push its content past the limit.
+    for line in re.sub(r"(?m)^│[│ ]*\n", "", str(text))[-16000:].splitlines():
         print(f"#   {line}", flush=True)
 
 
