@@ -192,12 +192,16 @@ def replacement(lab):
     becomes("an original is still held under its new name", before["shop"]["id"],
             lambda: show(two, "shop-original").get("recovered_as"))
     check("it has its newer data", lab.sh("find /srv/local -name newer", node="node2"))
+    same("neither is warned of its own name", {None},
+         {task.get("warning") for task in two.call("task.list")["tasks"] if task["method"] == "guest.rename"})
+
     lab.gantry("backup", "job-run", "nightly")
     for name, home in homes.items():
         becomes(f"the job backs up the new {name}", 2,
                 lambda: [row["state"]
                          for row in one.call("backup.list", of=before[name]["id"])["backups"]].count("good"))
         home.await_tasks()
+    same("and has not gained the originals", "shop books", two.call("backup.jobs")["jobs"][0]["guests"])
 
     lab.gantry("guest", "delete", "books", "--all-disks", "--unused", "--confirm", "books")
     lib.succeeds("deleting the new guest leaves the original's volume", lab.try_run("test", "-e", shared_disk))

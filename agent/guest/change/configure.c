@@ -438,7 +438,7 @@ static gboolean check_guest_rename_allowed(TaskStart *start, GError **error)
                                name, other->id);
 
     if (other != guest)
-        guest_references_note_new(start->request, NULL, name, start->params);
+        guest_references_note_rename(start->request, guest->id, name, start->params);
     return TRUE;
 }
 

@@ -4,6 +4,7 @@
 #include "agent/guest/inventory/guests.h"
 #include "agent/guest/inventory/pools.h"
 #include "agent/guest/inventory/remote.h"
+#include "agent/guest/recovery/originals.h"
 #include "agent/rpc/roles.h"
 #include "agent/storage/owner.h"
 #include "agent/store/document.h"
@@ -76,6 +77,15 @@ static gboolean has_namesake(const json_t *guests, const char *id, const char *n
     return FALSE;
 }
 
+/* Whether the guest is taking the name that a recovery chose when it replaced the guest. */
+static gboolean yields_to_successor(const GuestDocuments *documents,
+                                    const GuestVmidClaim *guest)
+{
+    g_autoptr(json_t) metadata = guest_documents_read_metadata(documents, guest->number);
+    const RestoreMark mark = restore_mark(recovery_marks(metadata).recovered_as);
+    return g_strcmp0(mark.rename, guest->name) == 0;
+}
+
 void guest_references_rename(const GuestDocuments *documents, const GuestVmidClaim *guest,
                              const char *from, StoreTransaction *transaction)
 {
@@ -90,6 +100,10 @@ void guest_references_rename(const GuestDocuments *documents, const GuestVmidCla
                              .is_shared = has_namesake(guests, id, from, NULL),
                              .is_shared_on_node =
                                  has_namesake(guests, id, from, documents->node)};
+
+    /* The schedules went to the successor, with the name. */
+    if (rename.is_shared && yields_to_successor(documents, guest))
+        return;
 
     /* The new name must not draw another guest into the schedules. */
     if (is_number(guest->name) || has_namesake(guests, id, guest->name, NULL))
@@ -289,6 +303,13 @@ void guest_references_note_new(const Request *request, const char *id, const cha
                                json_t *params)
 {
     note_schedules(request, id, name, params);
+    guest_references_note_namesakes(request, id, name, params);
+}
+
+void guest_references_note_rename(const Request *request, const char *id, const char *name,
+                                  json_t *params)
+{
+    note_schedules(request, NULL, name, params);
     guest_references_note_namesakes(request, id, name, params);
 }
 

@@ -12,9 +12,12 @@
 #include "agent/rpc/request.h"
 #include "backend/wire/struct.h"
 
-/* For a guest that gets a name, and an ID unless that is NULL. */
+/* For a guest that gets a name and an ID. */
 void guest_references_note_new(const Request *request, const char *id, const char *name,
                                json_t *params);
+/* For a guest that gets a name, and keeps its ID. */
+void guest_references_note_rename(const Request *request, const char *id, const char *name,
+                                  json_t *params);
 
 /* The part of guest_references_note_new() that warns of other guests with the name. In a
  * cluster with tenants, the warning is in the reply instead. params is NULL if a subtask makes
