@@ -10,6 +10,7 @@ from lib import becomes, check, done, same
 # The output is not among the container's values, so it is not masked.
 FAILS = "sh -c 'echo hunter$((1+1)); exit 3'"
 SECRET = "hunter2"
+READ_MARK = "import os; os.getxattr('/var/lib/lxc/chat/console.log', 'trusted.gantry.cut')"
 SQL = """import sqlite3, sys
 with sqlite3.connect("/var/lib/gantry/local.db") as database: database.execute(sys.argv[1], sys.argv[2:])"""
 
@@ -118,6 +119,8 @@ def move(lab):
 
     lab.gantry("guest", "set", "chat", "--unset", "env", "--pool", "blue")
     lib.until(lambda: blue.guest("chat"), "it has moved")
+    # The agent marks the move in the background, and hides all that is printed until then.
+    lib.until(lambda: lab.try_run("python3", "-c", READ_MARK).returncode == 0, "the log is marked")
     applications.inside(lab, "chat", ">/go")
     lib.until(lambda: "before\nafter" in rpc.call("guest.logs", guest=guest)["text"], "root has the whole log")
     for more in {}, {"cursor": cursor}:

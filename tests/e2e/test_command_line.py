@@ -145,9 +145,10 @@ def test(lab):
     out("notify set ops root@example.org")
     holds("notify set keeps the severity", "severity  warning", out("notify show ops"))
     holds("a link of another node", "node2", out("link show vmbr0 --node node2"))
-    same("the shell completes tags, and one type", [["tag:prod"], ["vm/103", "web"]],
-         [lab.run("gantry", "__complete", *words).split()
-          for words in (["guest", "stop", "tag:"], ["vm", "restart", ""])])
+    # Completion offers nothing when the agent takes more than a second and a half.
+    lib.becomes("the shell completes tags, and one type", [["tag:prod"], ["vm/103", "web"]],
+                lambda: [lab.run("gantry", "__complete", *words).split()
+                         for words in (["guest", "stop", "tag:"], ["vm", "restart", ""])])
 
     # No node can log in to another from here on.
     lab.sh("mkdir -p /tmp/no-ssh && echo 'ProxyCommand false' >/tmp/no-ssh/config")

@@ -57,6 +57,7 @@ def joining(lab):
             console.go("7", "web3 was renumbered")
             console.go(["/", "object:node3 joined who:root", "Enter"], r"▌.*node3 joined the cluster", r"By +root")
             console.escape()
+            console.lacks("filter:")  # a new event changes the count in the border, which also ends escape()
         with proves("the cluster's own page shows votes, nodes and links"):
             console.go("C", "^╭─ Cluster ", r"Votes +3 of 3, 2 are needed", r"node2 +2 +● member", r"node3 +1 connected|node3 +\d +connected")
         with proves("a member that leaves goes from the console"):

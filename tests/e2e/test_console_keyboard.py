@@ -62,6 +62,9 @@ def late_dialog(lab):
 
 def command_line(lab):
     lab.ct("cache", "--wait")
+    rpc = lab.rpc()
+    lib.until(lambda: rpc.state("cache") == "running", "the agent sees that the container runs")
+
     command = [lib.LAB_COMMAND, "run", "node1", "sh", "-c", "gantry guest shell cache; exec bash"]
     with Terminal(command=command) as shell, proves("a session ends in the middle of a line"):
         shell.shows("[~/] #")

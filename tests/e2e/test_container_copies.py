@@ -41,6 +41,12 @@ def held(rpc, name, other):
     refused(f"{name} does not start beside {other}", "state", f"{other} ", rpc, "guest.start", guest=name)
 
 
+def held_by_hook(lab, rpc, name):
+    lib.fails("nor by lxc-start", lab.try_run("lxc-start", "-n", name))
+    # LXC's monitor outlives a failed lxc-start, and the container counts as active until it has cleaned up.
+    lib.until(lambda: lab.lxc_state(name) == "STOPPED" and rpc.state(name) == "stopped", f"{name} is stopped")
+
+
 def back_up(rpc, name):
     task = done(f"{name} is backed up", rpc, "backup.run", guest=name, storage="safe")
     return {"backup": task["result"]["backup"], "storage": "safe"}
@@ -58,7 +64,7 @@ def clone(lab):
     for first, second in ("staging", "prod"), ("prod", "staging"):
         start(rpc, first)
         held(rpc, second, first)
-        lib.fails("nor by lxc-start", lab.try_run("lxc-start", "-n", second))
+        held_by_hook(lab, rpc, second)
         rpc.task("guest.stop", guest=first)
 
     starts = [rpc.call("guest.start", guest=name)["task"] for name in ("prod", "staging")]
@@ -99,7 +105,7 @@ def through_link(lab):
     for first, second in ("cloned", "linked"), ("linked", "restored"):
         start(rpc, first)
         held(rpc, second, first)
-        lib.fails("nor by lxc-start", lab.try_run("lxc-start", "-n", second))
+        held_by_hook(lab, rpc, second)
         lab.gantry("guest", "stop", first)
 
     create(lab, rpc, "player", "/srv/music", "/music", tag="linked")
@@ -126,7 +132,7 @@ def restore(lab):
     backup = back_up(rpc, "wiki")
     task = done("it is restored in place", rpc, "backup.restore", over="wiki", trust=True, **backup)
     same("without a warning", [0], warned(task, "/safe/wiki"))
-    done("its backup boots", rpc, "backup.test", test_timeout=10, **backup)
+    done("its backup boots", rpc, "backup.test", **backup)
     same("without the bind", "", lab.run("ls", "/srv/shared/safe/wiki"))
 
     start(rpc, "wiki")

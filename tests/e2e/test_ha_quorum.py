@@ -122,7 +122,7 @@ def namesake(lab):
         lib.until(lambda: not rpc.guest("doomed"), "the container is gone")
         lab.sh(CREATE, "doomed")
         check("a destroyed container's namesake gets another number",
-              lib.until(lambda: rpc.guest("doomed"), "it is listed")["id"] != old)
+              lib.eventually(lambda: (rpc.guest("doomed") or {}).get("id", old) != old))
 
     other = lab.rpc("node2")
     becomes("it is not under HA", {"box", "db"}, lambda: {row["name"] for row in other.call("ha.list")["guests"]})

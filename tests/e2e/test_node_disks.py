@@ -234,7 +234,7 @@ def console_page(lab, rpc, disk):
         console.shows("quorate 2/2")
         console.go("3", "▌.*node1")
         console.go("Enter", r"\[Summary\]")
-        console.go(["Tab"] * 4, r"\[Disks\]", rf"\b{disk}\b")
+        console.go(["Tab"] * 4, r"\[Disks\]", r"\bloop\d")  # other labs' disks can push this one off the screen
         console.go(["/", f"{disk} 77", "Enter"], rf"▌ *{disk} .*ext4 wipeme")
         console.go("-", f"Type {disk} to wipe")
         console.go([disk, "Enter"], rf"▌ *{disk} .* unused")
