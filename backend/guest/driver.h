@@ -116,9 +116,10 @@ typedef struct {
     void (*changed)(const GuestSummary *summary, gpointer user);
     /* A guest was undefined or deleted, or a transient one stopped. */
     void (*gone)(const char *native, gpointer user);
-    /* An observe_refresh() request has completed: the guest's state at that time, or its
-     * removal, has been reported. Not called while libvirt or liblxc is unresponsive. */
-    void (*refreshed)(const char *native, gpointer user);
+    /* The guest's state or removal has been reported, as read after `asked` (monotonic
+     * microseconds). That answers the observe_refresh() requests up to then, and no later one.
+     * Not called while libvirt or liblxc is unresponsive. */
+    void (*refreshed)(const char *native, gint64 asked, gpointer user);
     /* Called once a second with the metrics (borrowed) of all running guests. */
     void (*metrics)(const GuestMetrics *figures, size_t count, gpointer user);
     /* since: time of libvirt's or LXC's last reply, seconds since 1970; reason: a message with

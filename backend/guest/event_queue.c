@@ -15,6 +15,7 @@ typedef struct {
     GuestEventQueue *report;
     GuestSummary *summary;
     char *text; /* the VM's UUID or container's directory; for HEALTH, the reason */
+    gint64 asked;
     const GuestMetrics *metrics;
     size_t count;
     gpointer owned; /* the allocation that holds the metrics */
@@ -56,7 +57,7 @@ static gboolean dispatch_guest_event(gpointer data)
     else if (item->event == GONE)
         report->events.gone(item->text, report->user);
     else if (item->event == REFRESHED)
-        report->events.refreshed(item->text, report->user);
+        report->events.refreshed(item->text, item->asked, report->user);
     else if (item->event == METRICS)
         report->events.metrics(item->metrics, item->count, report->user);
     else
@@ -101,9 +102,10 @@ void guest_event_emit_removed(GuestEventQueue *report, const char *native)
     post_guest_event_to_context(report, (Item){GONE, .text = g_strdup(native)});
 }
 
-void guest_event_emit_refresh_done(GuestEventQueue *report, const char *native)
+void guest_event_emit_refresh_done(GuestEventQueue *report, const char *native, gint64 asked)
 {
-    post_guest_event_to_context(report, (Item){REFRESHED, .text = g_strdup(native)});
+    post_guest_event_to_context(report,
+                                (Item){REFRESHED, .text = g_strdup(native), .asked = asked});
 }
 
 void guest_event_emit_metrics(GuestEventQueue *report, const GuestMetrics *metrics,

@@ -18,7 +18,7 @@ void guest_event_queue_unref(GuestEventQueue *report);
 
 void guest_event_emit_changed(GuestEventQueue *report, const GuestSummary *summary);
 void guest_event_emit_removed(GuestEventQueue *report, const char *native);
-void guest_event_emit_refresh_done(GuestEventQueue *report, const char *native);
+void guest_event_emit_refresh_done(GuestEventQueue *report, const char *native, gint64 asked);
 /* The metrics and the data they point to must stay valid until release(owned) is called. */
 void guest_event_emit_metrics(GuestEventQueue *report, const GuestMetrics *metrics,
                               size_t count, gpointer owned, GDestroyNotify release);

@@ -74,7 +74,7 @@ static void on_gone(const char *native, gpointer user)
     print_line(user, json_pack("{s:s, s:s}", "event", "gone", "native", native));
 }
 
-static void on_looked(const char *native, gpointer user)
+static void on_looked(const char *native, gint64 asked, gpointer user)
 {
     print_line(user, json_pack("{s:s, s:s}", "event", "looked", "native", native));
 }

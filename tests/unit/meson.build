@@ -30,6 +30,7 @@ if build_agent
     ['node/journal', [node]],
     ['guest/guest_documents', [agent]],
     ['guest/guests_lost', [agent]],
+    ['guest/guests_refresh', [agent]],
     ['guest/guest_task', [agent]],
     ['guest/parts', [guest]],
     ['guest/traits', [guest]],

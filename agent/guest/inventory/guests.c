@@ -40,6 +40,7 @@ typedef struct {
     const GuestTableDriver *driver;
     char *native;
     char *next_native; /* where a rename may have moved it, which is polled second; or NULL */
+    gint64 asked;      /* monotonic; an earlier poll may not have seen the effect */
     guint timer;
     void (*done)(gpointer user);
     gpointer user;
@@ -58,8 +59,9 @@ static void guest_refresh_wait_free(gpointer data)
 }
 
 /* Before the observers have started, guest_table_start_observers() does this. */
-static void request_poll(const PendingWait *wait)
+static void request_poll(PendingWait *wait)
 {
+    wait->asked = g_get_monotonic_time();
     if (wait->driver->observer)
         wait->driver->driver->observe_refresh(wait->driver->observer, wait->native);
 }
@@ -203,7 +205,7 @@ void guest_table_start_observers(GuestTable *table)
         driver->observer = driver->driver->observe(&settings, g_main_context_default(),
                                                    &guest_driver_events, driver);
 
-    PTR_EACH (const PendingWait, wait, table->waits)
+    PTR_EACH (PendingWait, wait, table->waits)
         request_poll(wait);
 }
 
@@ -450,11 +452,11 @@ static gboolean on_wait_timeout(gpointer user)
     return G_SOURCE_REMOVE;
 }
 
-void guest_complete_pending_waits(GPtrArray *waits, const char *native)
+void guest_complete_pending_waits(GPtrArray *waits, const char *native, gint64 asked)
 {
     for (guint i = waits->len; i > 0; i--) {
         PendingWait *wait = waits->pdata[i - 1];
-        if (!g_str_equal(wait->native, native))
+        if (wait->asked > asked || !g_str_equal(wait->native, native))
             continue;
         if (!wait->next_native) {
             complete_wait_for_guest_refresh(waits, i - 1);

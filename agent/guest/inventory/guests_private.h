@@ -49,8 +49,8 @@ typedef struct {
 /* Returns the user who is causing the guest's current changes, or NULL. Some events arrive
  * shortly after the task that caused them. */
 const char *guest_recent_task_owner(const GuestTable *table, const char *id);
-/* Runs the callbacks that wait for this guest, once it has been polled or is gone. */
-void guest_complete_pending_waits(GPtrArray *waits, const char *native);
+/* Runs the callbacks that this GuestEvents.refreshed answers. */
+void guest_complete_pending_waits(GPtrArray *waits, const char *native, gint64 asked);
 
 /* duplicates.c */
 GuestDuplicates *guest_duplicates_new(GuestTable *table);

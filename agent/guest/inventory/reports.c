@@ -315,14 +315,13 @@ static void on_guest_summary_changed(const GuestSummary *summary, gpointer user)
 
 static void on_guest_gone(const char *native, gpointer user)
 {
-    GuestTableDriver *driver = user;
-    remove_guest_from_table(driver, native);
-    guest_complete_pending_waits(driver->table->waits, native);
+    remove_guest_from_table(user, native);
 }
 
-static void on_guest_polled(const char *native, gpointer user)
+static void on_guest_polled(const char *native, gint64 asked, gpointer user)
 {
-    guest_complete_pending_waits(((const GuestTableDriver *)user)->table->waits, native);
+    const GuestTableDriver *driver = user;
+    guest_complete_pending_waits(driver->table->waits, native, asked);
 }
 
 /* Caches guests by their index in the metrics sample, whose order rarely changes. */

@@ -18,7 +18,7 @@ enum {
 
 struct KvmQuery {
     char native[VIR_UUID_STRING_BUFLEN]; /* domain UUID; "": query the list of domains */
-    gboolean look;
+    gint64 asked;     /* for GuestEvents.refreshed; 0: no refresh was requested */
     gboolean initial; /* the query was queued while connecting to libvirt */
     gboolean busy;
     gboolean exclusive; /* the query opens its own libvirt connection */
@@ -185,7 +185,8 @@ void kvm_queue_domain_query(GuestObserver *observer, const char *native,
     const GList *queued = g_queue_find_custom(&observer->queued, native ? native : "",
                                               compare_query_to_domain_uuid);
     KvmQuery *query = queued ? queued->data : g_new0(KvmQuery, 1);
-    query->look |= report_refresh;
+    if (report_refresh)
+        query->asked = g_get_monotonic_time();
     if (queued)
         return;
 
@@ -302,8 +303,8 @@ gboolean kvm_queries_update_domain_cache(GuestObserver *observer, virConnectPtr 
         kvm_ip_finder_forget(observer->finder, query->native);
     }
 
-    if (query->look && virConnectIsAlive(connection) == 1)
-        guest_event_emit_refresh_done(observer->report, query->native);
+    if (query->asked && virConnectIsAlive(connection) == 1)
+        guest_event_emit_refresh_done(observer->report, query->native, query->asked);
     return TRUE;
 }
 

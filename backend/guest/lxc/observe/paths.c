@@ -227,7 +227,7 @@ static gboolean refresh_container(gpointer native, gpointer unused, gpointer dat
     if (watched)
         lxc_container_watch_refresh(watched);
     else
-        guest_event_emit_refresh_done(observer->report, native);
+        guest_event_emit_refresh_done(observer->report, native, g_get_monotonic_time());
     return TRUE;
 }
 
@@ -267,7 +267,7 @@ static void on_scan_done(gpointer input, gpointer result, gpointer user)
     report_health(observer);
     if (path->again)
         lxc_path_scan_for_containers(path);
-    else
+    if (!path->busy)
         (void)g_hash_table_foreach_remove(path->looks, refresh_container, observer);
 }
 

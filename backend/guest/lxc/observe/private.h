@@ -36,14 +36,14 @@ typedef struct {
     GuestObserver *observer;
     const LxcPath *path;
     char *native;
-    gboolean busy, again, late;   /* a liblxc query is running; one is queued; one is overdue */
-    gboolean looking, look_again; /* send GuestEvents.refreshed after the running query; after
-                                     the queued one */
-    gboolean gone;                /* the container was removed during a liblxc query */
-    int soon;                     /* fast polls so far */
-    LxcInspection *last;          /* NULL until liblxc answered */
-    GuestSummary *told;           /* the container's summary as last reported to the agent */
-    GSource *exit;                /* fires when the container's init exits */
+    gboolean busy, again, late; /* a liblxc query is running; one is queued; one is overdue */
+    gint64 asked, asked_again;  /* for GuestEvents.refreshed after the running query; after
+                                   the queued one. 0: no refresh was requested */
+    gboolean gone;              /* the container was removed during a liblxc query */
+    int soon;                   /* fast polls so far */
+    LxcInspection *last;        /* NULL until liblxc answered */
+    GuestSummary *told;         /* the container's summary as last reported to the agent */
+    GSource *exit;              /* fires when the container's init exits */
     const char *end; /* stop reason from lxc_exit_tracker_take_stop_reason(), or NULL */
     gint64 measured; /* monotonic microseconds, 0: never */
     LxcCounters counters;

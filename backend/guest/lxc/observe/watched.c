@@ -189,10 +189,11 @@ static void on_container_inspected(gpointer input, gpointer result, gpointer use
     update_watch_from_inspection(watched, result);
     report_summary_if_changed(watched);
 
-    if (watched->looking)
-        guest_event_emit_refresh_done(watched->observer->report, watched->native);
-    watched->looking = watched->look_again;
-    watched->look_again = FALSE;
+    if (watched->asked)
+        guest_event_emit_refresh_done(watched->observer->report, watched->native,
+                                      watched->asked);
+    watched->asked = watched->asked_again;
+    watched->asked_again = 0;
 
     if (watched->again)
         lxc_container_watch_query_state(watched);
@@ -222,9 +223,9 @@ void lxc_container_watch_refresh(LxcContainerWatch *watched)
 {
     /* If a query is running, its result may predate this request, so wait for the next one. */
     if (watched->busy)
-        watched->look_again = TRUE;
+        watched->asked_again = g_get_monotonic_time();
     else
-        watched->looking = TRUE;
+        watched->asked = g_get_monotonic_time();
     lxc_container_watch_query_state(watched);
 }
 
@@ -251,8 +252,10 @@ void lxc_container_watch_remove(LxcContainerWatch *watched)
 
     if (watched->told)
         guest_event_emit_removed(observer->report, watched->native);
-    if (watched->looking || watched->look_again)
-        guest_event_emit_refresh_done(observer->report, watched->native);
+
+    /* It may have been put back before the refresh was requested. */
+    if (watched->asked || watched->asked_again)
+        lxc_observer_refresh_container(observer, watched->native);
 
     watched->gone = TRUE;
     gsource_destroy_and_clear(&watched->exit);
