@@ -7,11 +7,12 @@ from lib import becomes, check, done, eventually, holds, same
 from test_backup import in_guest, writes
 
 # The hook hangs until the VM's network link goes down. The agent is started anew with it.
+# Its handler of SIGTERM takes locks, so a busy agent can hang in it.
 HOOK = """
 printf '#!/bin/sh\\nwhile [ $1 = freeze ] && grep -q 1 /sys/class/net/eth0/carrier; do sleep 0.2; done\\n' >/hook
 chmod +x /hook
 command="$(tr '\\0' ' ' </proc/$PPID/cmdline) -F/hook"
-setsid sh -c "until [ -e /go ]; do sleep 0.1; done; kill $PPID; while [ -e /proc/$PPID/fd/0 ]; do sleep 0.1; done
+setsid sh -c "until [ -e /go ]; do sleep 0.1; done; kill -9 $PPID; while [ -e /proc/$PPID ]; do sleep 0.1; done
               $command" </dev/null >/dev/null 2>&1 &
 """
 

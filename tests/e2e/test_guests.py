@@ -17,7 +17,7 @@ def agent_answers(lab, name):
 
 def stop_guest_agent(lab, name):
     """From now on only the power button helps."""
-    lab.try_run("timeout", "240", "gantry", "guest", "exec", name, "/bin/sh", "-c", "killall qemu-ga")
+    lab.try_run("timeout", "240", "gantry", "guest", "exec", name, "/bin/sh", "-c", "killall -9 qemu-ga")
     eventually(lambda: lab.try_run("virsh", "qemu-agent-command", "--timeout", "2", name,
                                    '{"execute":"guest-ping"}').returncode != 0)
 
