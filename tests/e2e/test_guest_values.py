@@ -156,8 +156,10 @@ class Form(Way):
 
         before = tasks()
         steps.submit(self.console)
-        lib.until(lambda: tasks() - before, self.console.screen)
-        self.vm.rpc.await_tasks()
+        for task in lib.until(lambda: tasks() - before, self.console.screen):
+            ended = self.vm.rpc.call("task.wait", task=task)
+            if ended["state"] != "done":
+                raise lib.Failed(ended["error"])
 
     def give_file(self, label, content):
         path = pathlib.Path(self.console.home, "value")
