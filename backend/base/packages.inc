@@ -107,7 +107,6 @@
 {"virsh", "libvirt-clients"},
 {"virt-v2v-in-place", "virt-v2v"},
 {"wipefs", "util-linux"},
-{"xorriso", "xorriso"},
 {"xz", "xz-utils"},
 {"zfs", "zfsutils-linux"},
 {"zpool", "zfsutils-linux"},

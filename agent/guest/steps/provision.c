@@ -6,9 +6,9 @@
 #include "agent/storage/images.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
-#include "backend/base/program.h"
 #include "backend/base/text.h"
 #include "backend/formats/image.h"
+#include "backend/formats/iso9660.h"
 #include "backend/guest/nameservers.h"
 #include "backend/guest/passthrough.h"
 #include "backend/guest/spec/check.h"
@@ -28,7 +28,7 @@
 #include <glib/gstdio.h>
 #include <string.h>
 
-enum { SEED_SECONDS = 60, SNIPPET_MAX = 1 << 20 };
+enum { SNIPPET_MAX = 1 << 20 };
 
 /* ---- existing volumes ---- */
 
@@ -297,19 +297,6 @@ static gboolean create_disk_volume(GuestCreation *task, GuestSpec *spec, GuestDi
     return TRUE;
 }
 
-static gboolean write_json_members_as_files(const char *directory, json_t *files,
-                                            GError **error)
-{
-    JSON_MEMBERS (name, text, files) {
-        g_autofree char *path = g_build_filename(directory, name, NULL);
-        g_autofree char *folder = g_path_get_dirname(path);
-        (void)g_mkdir_with_parents(folder, 0700); /* if this fails, so does the write below */
-        if (!io_replace_path(path, json_string_value(text), -1, 0644, error))
-            return FALSE;
-    }
-    return TRUE;
-}
-
 void guest_remove_seed_directory(const json_t *journal)
 {
     const char *directory = wire_get_string(journal, "temporary", "");
@@ -402,13 +389,8 @@ static gboolean build_seed_image(GuestCreation *task, const GuestSpec *spec, jso
 
     if (g_mkdir(directory, 0700) != 0)
         return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot create %s", directory);
-    if (!write_json_members_as_files(directory, files, error))
-        return FALSE;
 
-    const char *argv[] = {
-        "xorriso", "-as", "mkisofs", "-quiet", "-V",      cloud_init_volume_label(spec),
-        "-J",      "-r",  "-o",      image,    directory, NULL};
-    return program_run(argv, SEED_SECONDS, NULL, error);
+    return iso9660_write(image, cloud_init_volume_label(spec), files, error);
 }
 
 /* The temporary directory holds a password hash, so it is journaled before it is created. */

@@ -1,0 +1,50 @@
+#!/usr/bin/env python3
+"""The image of a cloud-init seed, as programs read it that share no code with its writer."""
+import lib
+from lib import done, holds, same
+from making import IMAGES
+
+FORMATS = {"nocloud": ("cidata", "user-data"), "configdrive2": ("config-2", "openstack/latest/user_data")}
+LINE = "# é" + "x" * 59 + "\n"  # 64 bytes
+TEXTS = {"no": "", "one block of": LINE * 32, "1 MB of": LINE * 16001}
+READERS = {"Rock Ridge": "nojoliet", "Joliet": "norock"}
+
+
+def seed_of(rpc, guest):
+    return next(disk["where"] for disk in rpc.call("guest.disks", guest=guest)["disks"] if disk["kind"] == "seed")
+
+
+def formats(lab):
+    rpc = lab.rpc()
+    lab.run("qm", "create", "300", "--name", "web", "--memory", "32", "--ide2", "local:cloudinit")
+    for kind, (label, path) in FORMATS.items():
+        for size, text in TEXTS.items():
+            snippet = f"snippets/{len(text)}.yaml"
+            lab.run("sh", "-c", f"mkdir -p {IMAGES}/snippets; cat >{IMAGES}/{snippet}", input=text)
+            lab.run("qm", "set", "300", "--citype", kind, "--cicustom", f"user=local:{snippet}")
+            seed = seed_of(rpc, "web")
+            for names, option in READERS.items():
+                lib.succeeds(f"{kind} with {size} user data is read by {names} names", lab.try_run(
+                    "sh", "-ec", f"cd $(mktemp -d); xorriso -osirrox on -read_fs {option} -indev {seed} "
+                                 f"-extract /{path} out; cmp out {IMAGES}/{snippet}"))
+
+        same(f"Linux finds the label of {kind}", label, lab.run("blkid", "-p", "-o", "value", "-s", "LABEL", seed))
+        same("and so does a system without Joliet", label, lab.sh(f"dd if={seed} bs=1 skip=32808 count=32").strip())
+
+
+def no_space(lab):
+    rpc = lab.rpc()
+    lab.run("qm", "create", "301", "--name", "db", "--memory", "32", "--ide2", "local:cloudinit")
+    before = seed_of(rpc, "db")
+    for size in ("4k", "64k"):  # too small for libarchive's scratch file, and for the image
+        lab.run("mount", "-t", "tmpfs", "-o", f"size={size}", "tmpfs", "/tmp")
+        task = rpc.task("guest.configure", guest="db", userdata="#!/bin/sh\n" + LINE * 100)
+        left = lab.run("ls", "-A", "/tmp")
+        lab.run("umount", "/tmp")
+        holds(f"with {size} in /tmp, a change names the cause", "No space left on device", task["error"])
+        same("and leaves the old seed, and no file", ("failed", before, ""), (task["state"], seed_of(rpc, "db"), left))
+
+    done("with space, it works", rpc, "guest.configure", guest="db", user="anna")
+
+
+lib.run_cases([formats, no_space])
