@@ -11,8 +11,11 @@
 #include <string.h>
 #include <unistd.h>
 
-/* The label in the primary volume descriptor: ECMA-119, 8.4.6. */
-enum { LABEL_AT = 16 * 2048 + 40 };
+enum {
+    BLOCK = 2048,
+    LABEL_AT = 16 * BLOCK + 40, /* in the primary volume descriptor: ECMA-119, 8.4.6 */
+    OVERHEAD_MIN = 183 * BLOCK  /* an image's size without its files' blocks */
+};
 
 typedef struct archive IsoWriter;
 typedef struct archive_entry IsoEntry;
@@ -41,6 +44,8 @@ static gboolean write_image(IsoWriter *writer, int image, const char *label, jso
         return FALSE;
     if (archive_write_set_format_option(writer, NULL, "volume-id", label) != ARCHIVE_OK)
         return FALSE;
+    if (archive_write_set_format_option(writer, NULL, "pad", NULL) != ARCHIVE_OK)
+        return FALSE;
     if (archive_write_open_fd(writer, image) != ARCHIVE_OK)
         return FALSE;
 
@@ -60,6 +65,21 @@ static gboolean fail_writer(IsoWriter *writer, const char *path, GError **error)
     return wire_fail(error, WIRE_ERROR_STORAGE, "cannot write %s: %s", path, cause);
 }
 
+/* Linux reads ahead of a CD's last file, so an image ends with zeros. They give it the size of
+ * xorriso's image, which scripts of 0.4.0 see in 'qm config'. Returns FALSE with errno. */
+static gboolean pad_image(int image, json_t *files)
+{
+    size_t size = OVERHEAD_MIN;
+    JSON_MEMBERS (name, text, files)
+        size += (json_string_length(text) + BLOCK - 1) / BLOCK * BLOCK;
+
+    const off_t written = lseek(image, 0, SEEK_END);
+    if (written < 0)
+        return FALSE;
+
+    return ftruncate(image, MAX(written, (off_t)size)) == 0;
+}
+
 gboolean iso9660_write(const char *path, const char *label, json_t *files, GError **error)
 {
     const size_t length = strlen(label);
@@ -72,6 +92,9 @@ gboolean iso9660_write(const char *path, const char *label, json_t *files, GErro
     g_autoptr(IsoWriter) writer = archive_write_new();
     if (!write_image(writer, image, label, files))
         return fail_writer(writer, path, error);
+
+    if (!pad_image(image, files))
+        return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot write %s", path);
 
     /* libarchive has made CONFIG_2 of config-2 here, as the standard demands. Guests look for
      * the exact label, and not all read Joliet's. */

@@ -36,7 +36,7 @@ def no_space(lab):
     rpc = lab.rpc()
     lab.run("qm", "create", "301", "--name", "db", "--memory", "32", "--ide2", "local:cloudinit")
     before = seed_of(rpc, "db")
-    for size in ("4k", "64k"):  # too small for libarchive's scratch file, and for the image
+    for size in ("4k", "32k"):  # too small for libarchive's scratch file, and for the image
         lab.run("mount", "-t", "tmpfs", "-o", f"size={size}", "tmpfs", "/tmp")
         task = rpc.task("guest.configure", guest="db", userdata="#!/bin/sh\n" + LINE * 100)
         left = lab.run("ls", "-A", "/tmp")
