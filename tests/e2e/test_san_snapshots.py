@@ -72,6 +72,13 @@ def opt_in(site):
                 format="qcow2")
     holds("and loses its discard", "discard is now off", warnings(task))
     same("with the guest's header as its data", [], differences(lab, guest.disks()[0]["where"], "-P 81 0 1"))
+    site.must("guest.disk_move", guest="web", disk="sdb", storage="local", format="qcow2")
+    site.must("guest.snapshot", guest="web", name="awake", memory=True)
+    site.must("guest.save", guest="web")
+    site.must("guest.start", guest="web")
+    check("which does not return with the VM from a hibernation", not has_discard(lab, "web"))
+    site.must("guest.rollback", guest="web", snapshot="awake")
+    check("or from a snapshot's memory", not has_discard(lab, "web"))
     site.must("guest.stop", guest="web")
     guest.delete()
 

@@ -52,7 +52,14 @@ static void fit_io_of_saved_memory(const KvmAction *action)
     g_autofree char *text =
         virDomainManagedSaveGetXMLDesc(action->domain, VIR_DOMAIN_SAVE_IMAGE_XML_SECURE);
     g_autoptr(KvmXml) xml = kvm_xml_parse_with_any_root(text);
-    if (!kvm_host_io_fit_modes(kvm_xml_root(xml), kvm_host_io_probe(action->connection)))
+    g_autoptr(KvmXml) defined = kvm_domain_xml(action->domain, VIR_DOMAIN_XML_INACTIVE, NULL);
+    if (!xml || !defined)
+        return;
+
+    const gboolean loses_discard = kvm_lvm_carry_discard_off(xml, defined);
+    const gboolean has_other_modes =
+        kvm_host_io_fit_modes(kvm_xml_root(xml), kvm_host_io_probe(action->connection));
+    if (!loses_discard && !has_other_modes)
         return;
 
     g_autofree char *fitted = kvm_edit_serialize_xml(xml);
