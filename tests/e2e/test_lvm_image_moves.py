@@ -3,7 +3,7 @@
 # plain: AddressSanitizer does not run under User-mode Linux
 """test_lvm_image_moves.py - a VM with snapshots on qcow2 in LVM migrates between local groups, and to its replica."""
 import kernel_pair
-from lib import becomes, check, same
+from lib import becomes, check, holds, same
 from lvm_images import damage, differences, qemu_io
 from migration import NODES, Guest
 from volume_matrix import MIB
@@ -15,6 +15,21 @@ def prepare(lab):
     lab.sh('modprobe dm-mod && vgcreate -q big "$1"', lab.disk("128M"))
     # A replica needs a scratch file there, which the root file system here can't make.
     lab.sh('mkfs.ext4 -q "$1" && mkdir -p /var/lib/gantry && mount "$1" /var/lib/gantry', lab.disk("512M"))
+
+
+def from_thin_pool(lab, rpc):
+    """The volume has the same path in both groups, but not the same format."""
+    lab.sh("modprobe dm-thin-pool && lvcreate -q --size 24M --poolmetadataspare n --thinpool pool big")
+    rpc["node1"].call("storage.add", storage="thin", kind="lvmthin", group="big", pool="pool", nodes=["node1"])
+    vm = Guest.vm(lab, rpc, "web", "thin", 8 * MIB)
+    vm.retries = 4
+    vm.start()
+    qemu_io(lab, "web", "write -P 1 0 8M")
+    vm.snapshot("awake", memory=True)
+    vm.stop()
+    vm.migrate("a VM migrates from a thin pool, with a snapshot of its memory", storage="big")
+    vm.roll_back("awake")
+    holds("and its disk stays qcow2", "type='qcow2'", lab.run("virsh", "dumpxml", "web", node="node2"))
 
 
 def test(lab):
@@ -44,6 +59,8 @@ def test(lab):
     vm.stop()
     vm.roll_back("first")
     same("with the snapshot's data", ([], {}), (differences(lab, DISK, "-P 1 0 8M"), damage(lab, DISK)))
+    vm.delete()
+    from_thin_pool(lab, rpc)
 
 
 kernel_pair.run(prepare, test)
