@@ -35,7 +35,7 @@ def available(lab):
 
 def setting(lab, rpc):
     done("a VM runs", rpc, "guest.create", type="vm", name="web", image="tiny", memory=MEMORY, start=True)
-    refused("a minimum above its memory is refused", "params", "balloon_min", rpc, "guest.configure", guest="web",
+    refused("a minimum above its memory is refused", "params", "320", rpc, "guest.configure", guest="web",
             balloon_min=2 * MEMORY)
     said = lab.try_gantry("guest", "set", "web", "balloon_min=200M")
     holds("the first minimum waits for a start", "balloon_min takes effect at the guest's next start", said.stderr)
@@ -45,6 +45,16 @@ def setting(lab, rpc):
     same("with all its memory", MEMORY, size(lab))
     said = lab.try_gantry("guest", "set", "web", "balloon_min=180M")
     check("another minimum applies at once", said.returncode == 0 and "next start" not in said.stderr, said.stderr)
+    same("and is shown", 180 * MIB, rpc.call("guest.show", guest="web")["detail"].get("balloon_min"))
+
+    rpc.call("pool.add", pool="team", max_memory=MEMORY)
+    rpc.call("guest.set", guest="web", pool="team")
+    rpc.call("user.add", user="anna", role="admin", pool="team")
+    anna = lab.rpc(user="anna")
+    done("a tenant may set it", anna, "guest.configure", guest="web", balloon_min=180 * MIB)
+    refused("but a quota counts all of the memory", "limit", "team", anna, "guest.configure", guest="web",
+            memory=MEMORY + 64 * MIB)
+    rpc.call("guest.set", guest="web", pool="")
 
 
 def setting_in_console(rpc):

@@ -2,6 +2,7 @@
 
 #include "backend/base/error.h"
 #include "backend/base/error_reason.h"
+#include "backend/base/size.h"
 #include "backend/guest/spec/application.h"
 #include "backend/guest/spec/fields.h"
 #include "backend/guest/spec/health_check.h"
@@ -218,6 +219,18 @@ static gboolean fail_without_bridge(const char *nic, const char *text, GError **
     (void)fail_invalid_field(nic, "bridge", text, error);
     wire_error_set_reason(error, WIRE_REASON_NO_BRIDGE);
     return FALSE;
+}
+
+static gboolean check_balloon_min(const GuestSpec *spec, GError **error)
+{
+    const gint64 most = spec->balloon ? spec->balloon : spec->memory;
+    if (spec->balloon_min <= most)
+        return TRUE;
+
+    g_autofree char *size = size_format((guint64)most);
+    g_autofree char *reason = g_strdup_printf("it cannot be more than %s, which is %s",
+                                              spec->balloon ? "balloon" : "the memory", size);
+    return fail_invalid_field(NULL, "balloon_min", reason, error);
 }
 
 static gboolean check_changed_fields(const GuestSpec *spec, const GuestSpecPart *part,
@@ -570,9 +583,8 @@ gboolean guest_spec_check(const GuestSpec *spec, const GuestSpec *old, GError **
     if ((DIFFERS(memory) || DIFFERS(balloon)) && spec->balloon > spec->memory)
         return fail_invalid_field(NULL, "balloon", "it cannot be more than the memory", error);
     if ((DIFFERS(memory) || DIFFERS(balloon) || DIFFERS(balloon_min)) &&
-        spec->balloon_min > (spec->balloon ? spec->balloon : spec->memory))
-        return fail_invalid_field(NULL, "balloon_min",
-                                  "it cannot be more than the memory, or than balloon", error);
+        !check_balloon_min(spec, error))
+        return FALSE;
 
     for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
         if (!check_nic(spec, old, nic, error))

@@ -4,6 +4,7 @@
 #include "backend/guest/kvm/snapshot/snapshots.h"
 #include "backend/guest/kvm/spec/xml.h"
 #include "backend/guest/refs.h"
+#include "backend/guest/spec/spec.h"
 
 #include "backend/wire/message.h"
 
@@ -136,6 +137,14 @@ static void add_summary_to_json(json_t *object, const GuestSummary *summary)
     }
 }
 
+/* Only the saved definition has the minimum that applies. */
+static void add_balloon_min(json_t *object, KvmDomain *domain)
+{
+    g_autoptr(GuestSpec) saved = kvm_domain_spec(domain, TRUE, NULL);
+    if (saved && saved->balloon_min)
+        wire_set_integer(object, "balloon_min", saved->balloon_min);
+}
+
 json_t *kvm_describe(const GuestSettings *settings, const char *native, GError **error)
 {
     g_autoptr(KvmDomain) domain = kvm_domain_open(settings, native, error);
@@ -152,6 +161,8 @@ json_t *kvm_describe(const GuestSettings *settings, const char *native, GError *
     json_t *object = kvm_xml_describe_hardware(xml);
     add_summary_to_json(object, summary);
     wire_set_boolean(object, "managed_save", virDomainHasManagedSaveImage(domain, 0) == 1);
+    if (summary->balloons)
+        add_balloon_min(object, domain);
 
     JSON_EACH (disk, json_object_get(object, "disks")) {
         add_disk_sizes(domain, disk);
