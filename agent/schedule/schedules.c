@@ -329,11 +329,17 @@ static void withdraw_claim(Schedule *schedule)
     schedule->save_again = 0;
 }
 
+/* Relief is scheduled every few minutes, and one migration may well take longer. */
+static gboolean is_relief(const Schedule *schedule)
+{
+    return scheduled_params(schedule->document.params).above > 0;
+}
+
 /* The cluster starts tasks of its own, such as rule.mend, on the leader too. */
 static gboolean is_transient(const Schedule *schedule, const GError *refusal)
 {
     if (wire_error_code(refusal) == WIRE_ERROR_BUSY)
-        return runs_on_any_node(schedule);
+        return runs_on_any_node(schedule) || is_relief(schedule);
     return wire_error_code(refusal) == WIRE_ERROR_UNAVAILABLE ||
            wire_error_code(refusal) == WIRE_ERROR_CANCELLED;
 }
@@ -348,7 +354,11 @@ static void on_scheduled_call_reply(const json_t *result, const GError *refusal,
     schedule->is_calling = FALSE;
     g_clear_pointer(&schedule->obstacle, g_free);
     if (refusal && is_transient(schedule, refusal)) {
-        schedule->obstacle = g_strdup(refusal->message);
+        if (is_relief(schedule) && wire_error_code(refusal) == WIRE_ERROR_BUSY)
+            schedule->own.is_reported = TRUE;
+        else
+            schedule->obstacle = g_strdup(refusal->message);
+
         schedule->not_before = deadline_after(RETRY);
         if (runs_on_any_node(schedule))
             withdraw_claim(schedule);
@@ -578,9 +588,7 @@ static void queue_or_skip_due_run(Schedule *schedule, gboolean running)
         schedule->own.is_reported = is_skipped;
     }
 
-    /* Relief is scheduled every few minutes, and one migration may well take longer. */
-    const gboolean is_relief = scheduled_params(schedule->document.params).above > 0;
-    if (running && !is_relief)
+    if (running && !is_relief(schedule))
         schedule_report_error(
             report_of(schedule), SCHEDULE_STUCK,
             "skipped its run of %s: the previous one has not ended. See gantry task log %s",

@@ -439,7 +439,7 @@ def distant_time_of_day():
     return f"{(time.localtime().tm_hour + 12) % 24:02}:30"
 
 
-def kill_task(task):
+def kill_task(task, number=signal.SIGKILL):
     """kill -9 of the process of that task, and of nothing else; whether it had one. From outside of its node, since a
     short task would be over before a command had entered the node."""
     hit = False
@@ -448,7 +448,7 @@ def kill_task(task):
             if name.read() == b"gantryd-task\n":
                 with open(f"/proc/{pid}/cmdline", "rb") as words:
                     if task.encode() in words.read().split(b"\0"):
-                        os.kill(int(pid), signal.SIGKILL)
+                        os.kill(int(pid), number)
                         hit = True
     return hit
 

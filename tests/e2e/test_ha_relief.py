@@ -2,6 +2,7 @@
 """test_ha_relief.py - cluster.balance with `above` moves guests off a node with a lasting overload, and its schedule
 runs once per cluster, also after the loss of a node. The guests' past load is written into the node's history."""
 import json
+import signal
 import struct
 import time
 
@@ -97,6 +98,27 @@ def adding(site):
           site.attempt("node1", "schedule add check yearly backup.verify --node any").stderr)
 
 
+def waiting(lab, site):
+    rpc = lab.rpc()
+
+    def stop_another_balance():
+        task = rpc.call("cluster.balance")["task"]
+        while rpc.call("task.show", task=task)["state"] in ("queued", "running"):
+            if lib.kill_task(task, signal.SIGSTOP):
+                return task
+        return None
+    other = until(stop_another_balance, "another balance stands still")
+
+    site.run("node1", "schedule add patient '*:*:0/2' cluster.balance --node node1 --with above=100")
+    due_times = set()
+    until(lambda: due_times.add(schedule(site, "patient", "node1").get("next")) or len(due_times) > 4, "its times pass")
+    check("a relief that waits for another balance is no problem", "schedule" not in site.alarms("node1"),
+          site.alarms("node1"))
+    site.run("node1", "schedule remove patient")
+    lib.kill_task(other, signal.SIGCONT)
+    rpc.call("task.wait", task=other)
+
+
 def planning(lab, site):
     for name in LOADS:
         site.run("node2" if name == "rests" else "node1",
@@ -161,6 +183,7 @@ def outliving(lab, site):
 def test(lab):
     site = Site(lab)
     adding(site)
+    waiting(lab, site)
     planning(lab, site)
     relieving(site)
     outliving(lab, site)
