@@ -1,5 +1,6 @@
 /* storage.grow: an lvm storage takes the space that its disks have gained. */
 #include "agent/storage/catalog.h"
+#include "agent/storage/storages.h"
 #include "agent/task/agent_call.h"
 #include "agent/task/config.h"
 #include "agent/task/start.h"
@@ -111,7 +112,16 @@ static gboolean run_grow(const TaskRequest *request, const Job *job, json_t **re
     return TRUE;
 }
 
+static void on_grow_ended(Agent *agent, const TaskInfo *info)
+{
+    storage_table_note_grown(agent->storages, storage_grow_params(info->params).storage);
+}
+
 const TaskKind storage_grow_task_kinds[] = {
-    {.method = "storage.grow", .lane = TASK_LANE_PATIENT, .check = check_grow, .run = run_grow},
+    {.method = "storage.grow",
+     .lane = TASK_LANE_PATIENT,
+     .check = check_grow,
+     .run = run_grow,
+     .ended = on_grow_ended},
     {.method = NULL},
 };

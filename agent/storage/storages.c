@@ -62,6 +62,7 @@ typedef struct {
     const char *marker_fault; /* "differs", "is missing" or NULL */
     gint64 unverified_since;  /* monotonic time since when the marker is unreadable, or 0 */
     gboolean waiting, measured;
+    guint owed;  /* measurements until the figures show that the storage has grown */
     guint round; /* the last polling round in which the storage was seen */
 } Entry;
 
@@ -388,6 +389,8 @@ static gpointer run_storage_query_in_worker(gpointer data, GError **error)
     return storage_run_query(work->operation, work->name, catalog, work->seconds, error);
 }
 
+static void submit_storage_usage_query(StorageTable *table, Entry *entry);
+
 static void on_storage_measured(gpointer result, const GError *error, gpointer user)
 {
     const StorageJob *work = user;
@@ -396,6 +399,8 @@ static void on_storage_measured(gpointer result, const GError *error, gpointer u
     if (!entry)
         return;
     entry->waiting = FALSE;
+    if (entry->owed && --entry->owed)
+        submit_storage_usage_query(work->table, entry);
 
     /* The storage was changed meanwhile, so this may be the marker of its former location. */
     if (!json_equal(storage_document(work->document).parameters,
@@ -732,6 +737,8 @@ static gboolean answer_if_measured(double waited, gpointer user)
     HASH_EACH (const Entry, entry, agent->storages->entries) {
         if (!entry->document || (wait->storage && !g_str_equal(entry->name, wait->storage)))
             continue;
+        if (entry->owed && waited < LIST_SECONDS)
+            return FALSE;
         if (!inventory_find(agent->inventory, OBJECT_STORAGE, entry->name) &&
             wire_now_unix_seconds() - entry->answered <= patience && waited < patience)
             return FALSE;
@@ -748,6 +755,16 @@ void storage_table_await_new(Request *request, const char *storage, RequestHandl
     NewStorageWait *wait = g_new(NewStorageWait, 1);
     *wait = (NewStorageWait){request, g_strdup(storage), answer};
     until_done(answer_if_measured, wait);
+}
+
+void storage_table_note_grown(StorageTable *table, const char *storage)
+{
+    Entry *entry = g_hash_table_lookup(table->entries, storage);
+    if (!entry || is_libvirt_pool(entry))
+        return;
+
+    entry->owed = entry->waiting ? 2 : 1;
+    submit_storage_usage_query(table, entry);
 }
 
 /* ---- volumes ---- */

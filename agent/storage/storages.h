@@ -34,6 +34,8 @@ void storage_table_reload(StorageTable *table);
 /* Calls answer() once the inventory has a storage that was just added, which takes its first
  * measurement, or after some seconds if that hangs. storage: its name, or NULL for all. */
 void storage_table_await_new(Request *request, const char *storage, RequestHandler answer);
+/* Measures the storage anew. Until then, storage_table_await_new() treats it as new. */
+void storage_table_note_grown(StorageTable *table, const char *storage);
 
 /* Returns this node's newest unfinished task that uses the storage (borrowed), or NULL. */
 const TaskInfo *storage_find_task_using(const Agent *agent, const char *storage);

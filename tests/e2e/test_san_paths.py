@@ -62,7 +62,7 @@ def grow(lab, rpc):
     holds("with a warning", "has not grown", task["result"].get("warnings"))
     write(f"{DEBUG}/virtual_gb", "1")
     lib.succeeds("it grows with its LUN", lab.try_gantry("-H", "local", "storage", "set", "fc", "--grow"))
-    becomes("by all of it", 1020 * MIB, lambda: next(
+    same("by all of it", 1020 * MIB, next(
         one["total"] for one in rpc.call("storage.list")["storages"] if one["id"] == "fc"))
     lib.fails("--grow with other settings is refused",
               lab.try_gantry("-H", "local", "storage", "set", "fc", "--grow", "--format", "qcow2"), 2)
