@@ -20,6 +20,7 @@ if build_console
   console_page = executable('console_page', 'console_page.c', include_directories: root_inc,
     dependencies: [page, command, view])
   pages += [['gantry', '1', console_page], ['gantry-config', '5', console_page]]
+  plain_pages += [['gantry-console', '1']]
 endif
 
 mandoc = find_program('mandoc', required: false)

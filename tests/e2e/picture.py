@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """picture.py - pictures of the real console, with its colours, on the cluster of console_site.py.
 
-    picture.py docs/console.svg 2 j j j Right Right Right      the tree, for the README
+    picture.py --manual docs              the pictures of the README and of console.md
     picture.py --all DIRECTORY            every section at 80x24 and 160x45
     picture.py --all --fault crash --fault node DIRECTORY      the same, broken
     picture.py --size 80x24 x.png 2 a     whatever these keys lead to, as tmux names them
@@ -25,6 +25,12 @@ PALETTE = ["#14171d", "#f07178", "#8cc265", "#e5b567", "#6cb6eb", "#c792ea", "#5
 SECTIONS = {"home": "1", "guests": "2", "nodes": "3", "storage": "4", "network": "5", "tasks": "6", "backup": "b",
             "cluster": "C", "guest": "2 Enter", "node": "3 g Enter", "timeline": "7", "problems": "8",
             "actions": "2 g a", "help": "2 ?"}
+# Name, size, the faults that come before it, and keys. Faults stay, so their pictures are last.
+MANUAL = [("console", (160, 44), [], ["2", "j", "j", "j", "Right", "Right", "Right"]),
+          ("console-actions", (100, 28), [], ["2", "j", "a"]),
+          ("console-form", (100, 28), [], ["2", "j", "B"]),
+          ("console-sentence", (100, 20), [], ["2", ":", "shutdown tag:k8s"]),
+          ("console-problems", (100, 28), ["crash", "full"], ["1"])]
 # Drawn rather than written, so that they join in every font. From the middle of the cell.
 LINES = {"─": "m-4.5 0h9", "│": "m0-9v18", "┤": "m0-9v18m0-9h-4", "╭": "m4.5 0q-4.5 0-4.5 4.5v4.5",
          "╮": "m-4.5 0q4.5 0 4.5 4.5v4.5", "╰": "m4.5 0q-4.5 0-4.5-4.5v-4.5", "╯": "m-4.5 0q4.5 0 4.5-4.5v-4.5"}
@@ -139,6 +145,17 @@ def take(target, path, size, keys):
             file.write(picture)
 
 
+def take_for_manual(lab, directory):
+    rpc = lab.rpc()
+    for name, size, faults, keys in MANUAL:
+        for fault in faults:
+            known = len(rpc.call("alarm.list")["alarms"])
+            console_site.FAULTS[fault](lab)
+            lib.until(lambda known=known: len(rpc.call("alarm.list")["alarms"]) > known, f"{fault} raises an alarm")
+
+        take("node1", f"{directory}/{name}.svg", size, keys)
+
+
 def populate(lab, small):
     if small:
         lab("up", "--apart", 1)
@@ -151,6 +168,7 @@ def populate(lab, small):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--all", action="store_true")
+    parser.add_argument("--manual", action="store_true")
     parser.add_argument("--keep", action="store_true")
     parser.add_argument("--small", action="store_true", help="one node with six guests")
     parser.add_argument("--tenant", action="store_true", help="as the admin of one pool sees it")
@@ -166,7 +184,9 @@ def main():
         for fault in options.fault:
             console_site.FAULTS[fault](lab)
         target = f"{console_site.TENANT}@node1" if options.tenant else "node1"
-        if not options.all:
+        if options.manual:
+            take_for_manual(lab, options.path)
+        elif not options.all:
             take(target, options.path, tuple(map(int, options.size.split("x"))), options.keys)
         for name, keys in SECTIONS.items() if options.all else ():
             for size in (80, 24), (160, 45):

@@ -19,6 +19,7 @@ CONSOLE_FILES = """\
 644 usr/share/doc/gantry/examples/answers.yaml
 644 usr/share/doc/gantry/examples/clusters.yaml
 644 usr/share/doc/gantry/examples/config.yaml
+644 usr/share/man/man1/gantry-console.1
 644 usr/share/man/man1/gantry.1
 644 usr/share/man/man5/gantry-config.5
 644 usr/share/man/man7/gantry-protocol.7
