@@ -24,7 +24,7 @@ CLUSTER_PAGES = ("clusters", "command-line", "migration", "placement", "replicat
 
 TESTED_ELSEWHERE = ("drills", "rented-server", "sites")  # test_drills.py, test_network_rented.py, test_sites*.py
 NOT_RUN = {
-    r"storage add \w+ (btrfs|nfs|rbd|cifs|iscsi|lvm|pbs) ": "needs that file system or server",
+    r"storage add \w+ (btrfs|zfs|lvmthin|nfs|rbd|cifs|iscsi|lvm|pbs) ": "needs that file system or server",
     r" --lock-days |key-export vault ": "needs an S3 server: test_backup_s3.py",
     r"storage (scan iscsi|show san)|san:lun-": "needs a SAN",
     r"storage (scan lvm|set big )|disk-move web sda big ": "needs a volume group",
@@ -138,7 +138,7 @@ OUTCOMES = {
     "migration": "gantry guest ls --node node2 | grep -w web; gantry guest ls --node node3 | grep -w db",
     "notifications": "for _ in $(seq 600); do gantry schedule ls --json | jq -e 'any(.last)' && exit; sleep 0.2; done; "
                      "false",
-    "storage": "test -d /srv/bulk",
+    "storage": "virsh domblklist web | grep /srv/bulk/",
 }
 
 
