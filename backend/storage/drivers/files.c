@@ -63,13 +63,15 @@ int storage_files_open_directory(const StorageConfig *storage, GError **error)
 {
     g_autofree char *path = storage_files_root_path(storage);
     g_auto(Descriptor) directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (directory < 0 && errno == ENOENT) {
+        wire_error_set_with_reason(
+            error, wire_reason_from_errno(ENOENT), WIRE_ERROR_UNAVAILABLE, NULL,
+            "storage %s: there is no directory %s: restore or mount it", storage->name, path);
+        return -1;
+    }
     if (directory < 0)
-        return wire_fail_errno_negative(
-            error, WIRE_ERROR_UNAVAILABLE,
-            errno == ENOENT ? "storage %s: there is no directory %s: restore or mount it. "
-                              "Guests keep their old paths if the storage's path is changed"
-                            : "storage %s: %s can't be opened",
-            storage->name, path);
+        return wire_fail_errno_negative(error, WIRE_ERROR_UNAVAILABLE,
+                                        "storage %s: %s can't be opened", storage->name, path);
 
     if (storage_requires_mount_point(storage) && !is_mount_root(directory))
         return wire_fail_negative(
