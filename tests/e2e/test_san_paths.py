@@ -9,9 +9,11 @@ import os
 
 import kernel_lab
 import lib
+from console_steps import select
 from kernel_lab import SECRET, TARGET
 from lib import becomes, check, done, holds, refused, same
 from making import MIB
+from terminal import GANTRY, Terminal
 
 DEBUG = "/sys/bus/pseudo/drivers/scsi_debug"
 
@@ -57,13 +59,27 @@ def add(lab, rpc):
     same("which becomes a storage", None, rpc.refusal("storage.add", **storage, base=base))
 
 
+def total(rpc):
+    return next(one["total"] for one in rpc.call("storage.list")["storages"] if one["id"] == "fc")
+
+
+def grow_in_console(lab, rpc):
+    write(f"{DEBUG}/virtual_gb", "2")
+    with Terminal(command=["env", "LC_ALL=C.UTF-8", GANTRY, "-H", "local"]) as console, lib.proves("so does G"):
+        console.shows("node1")
+        console.go("4", r"\bfc\b")
+        select(console, "fc ")
+        console.go("G")
+        lib.until(lambda: total(rpc) == 2044 * MIB, "it has grown")
+
+
 def grow(lab, rpc):
     task = done("a storage whose LUN has not grown stays as it is", rpc, "storage.grow", storage="fc")
     holds("with a warning", "has not grown", task["result"].get("warnings"))
     write(f"{DEBUG}/virtual_gb", "1")
     lib.succeeds("it grows with its LUN", lab.try_gantry("-H", "local", "storage", "set", "fc", "--grow"))
-    same("by all of it", 1020 * MIB, next(
-        one["total"] for one in rpc.call("storage.list")["storages"] if one["id"] == "fc"))
+    same("by all of it", 1020 * MIB, total(rpc))
+    grow_in_console(lab, rpc)
     lib.fails("--grow with other settings is refused",
               lab.try_gantry("-H", "local", "storage", "set", "fc", "--grow", "--format", "qcow2"), 2)
     rpc.call("storage.add", storage="files", kind="dir", path="/run/files")
