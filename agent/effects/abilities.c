@@ -6,8 +6,10 @@
 #include "agent/migration/outgoing/outgoing.h"
 #include "agent/replication/disk_inventory.h"
 #include "backend/guest/backup/snapshots.h"
+#include "backend/guest/binds.h"
 #include "backend/guest/migration/migration.h"
 #include "backend/guest/passthrough.h"
+#include "backend/storage/directories.h"
 #include "backend/storage/drivers/files.h"
 #include "backend/storage/handle.h"
 #include "backend/storage/snapshot.h"
@@ -100,12 +102,40 @@ static json_t *list_texts(const json_t *found)
     return obstacles;
 }
 
+static void check_independent_of(const AbilitiesQuery *query, const char *name,
+                                 json_t *obstacles)
+{
+    /* A plain directory or a local pool stays where it is. */
+    StorageConfig storage;
+    const StorageDriver *driver =
+        storage_config_find_even_if_down(query->present_storages, name, &storage, NULL);
+    if (!driver || !driver->deactivate)
+        return;
+
+    for (const GuestDiskSpec *disk = query->spec->disks; disk; disk = disk->next)
+        if (disk->source && storage_contains_location(driver, &storage, disk->source))
+            wire_array_add_printf(obstacles,
+                                  "its node would disconnect storage %s, which has %s", name,
+                                  disk->source);
+
+    g_autoptr(GArray) binds = guest_binds_list(query->spec);
+    ARRAY_EACH (const GuestBind, bind, binds)
+        if (!bind->disk && bind->source &&
+            storage_contains_location(driver, &storage, bind->source))
+            wire_array_add_printf(obstacles,
+                                  "its node would disconnect storage %s, which has %s", name,
+                                  bind->source);
+}
+
 /* As the live spec, the spec itself spares a listing of each storage: no change makes a guest's
  * volumes vanish. */
 static json_t *check_start(const AbilitiesQuery *query)
 {
     g_autoptr(json_t) found = ask_admission(query, GUEST_ADMIT_PROBE, query->spec);
-    return list_texts(found);
+    json_t *obstacles = list_texts(found);
+    STRINGS_EACH (name, query->duties.storages_gone)
+        check_independent_of(query, name, obstacles);
+    return obstacles;
 }
 
 static json_t *check_boot(const AbilitiesQuery *query)

@@ -8,6 +8,7 @@
 /* All members are borrowed. */
 typedef struct {
     const GuestSettings *settings;
+    const json_t *present_storages; /* also those that `settings` has lost by the change */
     const char *native;
     const GuestSpec *saved; /* the present definition */
     const GuestSpec *spec;  /* the one to judge: see edit.h */

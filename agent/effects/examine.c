@@ -53,6 +53,7 @@ static json_t *find_abilities(const Examination *work, AbilitiesQuery query,
     GuestSettings settings = work->settings;
     settings.storages = storages;
     query.settings = &settings;
+    query.present_storages = work->storages;
     return abilities_find(&query, error);
 }
 

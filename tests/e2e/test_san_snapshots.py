@@ -42,6 +42,8 @@ def opt_in(site):
     rpc.call("storage.add", **settings)
 
     guest, device = site.create(8 * MIB)
+    holds("the plan of the storage's removal names a VM that needs it", "would disconnect storage lvm",
+          lab.gantry("-H", "local", "storage", "remove", "lvm", "--plan"))
     lab.run("qemu-img", "create", "-q", "-f", "qcow2", "/run/image.qcow2", "4M")
     site.must("guest.create", **VM, name="twin", storage="lvm", image="/run/image.qcow2")
     same("without --format, a disk from an image is raw", ["raw"], formats(Guest(site, "twin")))
@@ -72,7 +74,8 @@ def opt_in(site):
                 format="qcow2")
     holds("and loses its discard", "discard is now off", warnings(task))
     same("with the guest's header as its data", [], differences(lab, guest.disks()[0]["where"], "-P 81 0 1"))
-    site.must("guest.disk_move", guest="web", disk="sdb", storage="local", format="qcow2")
+    for disk in "sdb", "sdc":
+        site.must("guest.disk_detach", guest="web", disk=disk)
     site.must("guest.snapshot", guest="web", name="awake", memory=True)
     site.must("guest.save", guest="web")
     site.must("guest.start", guest="web")
@@ -80,7 +83,7 @@ def opt_in(site):
     site.must("guest.rollback", guest="web", snapshot="awake")
     check("or from a snapshot's memory", not has_discard(lab, "web"))
     site.must("guest.stop", guest="web")
-    guest.delete()
+    site.must("guest.delete", guest="web", confirm="web", all_disks=True, unused=True)
 
 
 def old_data(site):
