@@ -7,10 +7,11 @@
  */
 #include "backend/wire/params/cluster.h"
 #include "backend/wire/params/results.h"
+#include "tui/command/cluster/remote.h"
 #include "tui/command/context.h"
 #include "tui/command/extra_parameters.h"
 #include "tui/command/network/network.h"
-#include "tui/command/remote.h"
+#include "tui/command/plan.h"
 #include "tui/command/steps.h"
 
 #include <netdb.h>

@@ -4,7 +4,7 @@
 #include "tui/command/atomic_file.h"
 #include "tui/command/extra_parameters.h"
 #include "tui/command/guest/import_plan.h"
-#include "tui/command/relay.h"
+#include "tui/command/guest/relay.h"
 
 #include <unistd.h>
 

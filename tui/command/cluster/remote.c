@@ -1,4 +1,4 @@
-#include "tui/command/remote.h"
+#include "tui/command/cluster/remote.h"
 
 #include "backend/base/error.h"
 #include "backend/base/io.h"

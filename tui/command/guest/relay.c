@@ -1,4 +1,4 @@
-#include "tui/command/relay.h"
+#include "tui/command/guest/relay.h"
 
 #include "tui/connection/relay.h"
 #include "tui/prompt/ask.h"

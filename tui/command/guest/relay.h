@@ -1,4 +1,4 @@
-/* command/relay - a relay (tui/connection/relay.h) for a command. It is served whenever the
+/* guest/relay - a relay (tui/connection/relay.h) for a command. It is served whenever the
  * command waits, and SSH prompts go through tui/prompt/ask.h. */
 #pragma once
 

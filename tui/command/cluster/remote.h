@@ -1,4 +1,4 @@
-/* command/remote - runs a command on a machine without an agent, over the user's own SSH
+/* cluster/remote - runs a command on a machine without an agent, over the user's own SSH
  * session. Used for the host of a quorum device, which is not a node. */
 #pragma once
 
