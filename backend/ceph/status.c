@@ -119,12 +119,31 @@ static char *list_down_osds(const json_t *osds)
     return count ? g_strdup(list->str) : NULL;
 }
 
+static gboolean is_about_down_osds(const char *check)
+{
+    return g_str_equal(check, "OSD_DOWN") || g_str_equal(check, "OSD_HOST_DOWN");
+}
+
+const char *ceph_status_find_faulty_node(const char *check, const json_t *osds)
+{
+    if (!is_about_down_osds(check))
+        return NULL;
+
+    const char *node = NULL;
+    WIRE_EACH (ceph_osd_item, osd, osds) {
+        if (!g_str_equal(osd.state, "down"))
+            continue;
+        if (!*osd.node || (node && !g_str_equal(node, osd.node)))
+            return NULL;
+        node = osd.node;
+    }
+    return node;
+}
+
 static json_t *describe_health_check(const char *name, Check check, const json_t *osds)
 {
     /* Ceph's own summary only counts the OSDs. */
-    g_autofree char *down = g_str_equal(name, "OSD_DOWN") || g_str_equal(name, "OSD_HOST_DOWN")
-                                ? list_down_osds(osds)
-                                : NULL;
+    g_autofree char *down = is_about_down_osds(name) ? list_down_osds(osds) : NULL;
     const char *message = down ? down : check_of(check.summary).message;
     CephProblemItem problem = {.check = name,
                                .severity = check.muted ? "muted"

@@ -21,6 +21,9 @@ typedef struct {
 json_t *ceph_status_parse(const CephReports *reports);
 /* Returns a new array of CephOsdItem, by host. Pure. */
 json_t *ceph_status_parse_osds(const json_t *tree, const json_t *metadata);
+/* Returns the node that has the fault of a health check, borrowed from osds (CephOsdItem); NULL
+ * if the fault is not that of a single node. Pure. */
+const char *ceph_status_find_faulty_node(const char *check, const json_t *osds);
 /* Filters space-separated names, keeping the monitors in `mon dump`. Pure. Free with
  * g_free(). */
 char *ceph_filter_nodes_with_monitor(const json_t *dump, const char *names);

@@ -135,6 +135,8 @@ def dead_disk(site, disks):
          site.gantry("ceph status"))
     alarms = [one for one in site.alarms() if "A disk's OSD is down (osd.1 on node2)" in one[1]]
     check("one node raises an alarm with the remedy", len(alarms) == 1 and "ceph replace" in alarms[0][1], alarms)
+    same("its object is the faulty node", ["node2"],
+         [one["object"] for one in site.lab.rpc(alarms[0][0]).call("alarm.list")["alarms"] if "OSD_DOWN" in one["id"]])
     says("a disk does not replace itself", 1, ["osd.1 itself"], site.gantry(f"ceph replace osd.1 {disks[1][6:]} --yes"))
     says("the dead disk is replaced", 0, [f"last seen as {disks[1]}"],
          site.gantry(f"ceph replace osd.1 {site.disk('node2')[6:]} --yes"))

@@ -88,6 +88,12 @@ static void test_osd_down(void)
     const json_t *down =
         wire_array_find(ceph_status_result(named).problems, "check", "OSD_DOWN");
     g_assert_cmpstr(ceph_problem_item(down).text, ==, "A disk's OSD is down (osd.1 on node2)");
+
+    const json_t *osds = ceph_status_result(named).osds;
+    g_assert_cmpstr(ceph_status_find_faulty_node("OSD_DOWN", osds), ==, "node2");
+    g_assert_null(ceph_status_find_faulty_node("PG_DEGRADED", osds));
+    json_object_set_new(wire_array_find(osds, "osd", "osd.0"), "state", json_string("down"));
+    g_assert_null(ceph_status_find_faulty_node("OSD_DOWN", osds));
 }
 
 static void test_paused(void)
