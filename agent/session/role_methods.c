@@ -8,6 +8,7 @@
 #include "agent/rpc/roles.h"
 #include "agent/session/scope.h"
 #include "agent/session/session.h"
+#include "agent/session/tokens.h"
 #include "agent/session/users.h"
 #include "agent/store/document.h"
 #include "backend/base/error.h"
@@ -18,6 +19,10 @@
 #include <pwd.h>
 
 enum { LOOK_UP_DEADLINE = 5000 /* ms */, ENTRY_MAX = 1 << 20 /* bytes */ };
+
+/* group: that of the agent's socket, if it has one. */
+#define ACCOUNT_CHECK(X) X(STRING, who) X(STRING, node) X(STRING, group) X(BOOLEAN, has_token)
+WIRE_STRUCT(AccountCheck, account_check, ACCOUNT_CHECK)
 
 static char *role_document_path_from_request(const Request *request, GError **error)
 {
@@ -110,7 +115,8 @@ static StoreTransaction *build_remove_role_transaction(const Store *store, gpoin
  * this node, and the group of the agent's socket. */
 static gpointer describe_unusable_account(gpointer data, GError **error)
 {
-    const char *who = ((GStrv)data)[0], *node = ((GStrv)data)[1], *needed = ((GStrv)data)[2];
+    const AccountCheck check = account_check(data);
+    const char *who = check.who, *node = check.node, *needed = check.group;
     g_autofree char *buffer = g_malloc(ENTRY_MAX);
     struct passwd user, *found_user = NULL;
     struct group group, *found_group = NULL;
@@ -120,10 +126,16 @@ static gpointer describe_unusable_account(gpointer data, GError **error)
                    ? json_sprintf("%s has no group %s: create it with addgroup %s", node,
                                   who + 1, who + 1)
                    : NULL;
-    if (getpwnam_r(who, &user, buffer, ENTRY_MAX, &found_user) == 0 && !found_user)
+
+    const gboolean is_missing =
+        getpwnam_r(who, &user, buffer, ENTRY_MAX, &found_user) == 0 && !found_user;
+    if (is_missing && check.has_token)
+        return NULL; /* a token needs no account */
+    if (is_missing)
         return json_sprintf("%s has no user %s: create it with 'gantry user add', or on each "
-                            "node with adduser %s",
-                            node, who, who);
+                            "node with adduser %s. A program needs only a token: 'gantry token "
+                            "add NAME --user %s'",
+                            node, who, who, who);
 
     g_autoptr(Identity) identity = identity_resolve_user_name(who, WIRE_ROLE_ADMIN);
     if (!needed || identity_is_root_account(identity->uid) ||
@@ -140,23 +152,32 @@ static void on_account_checked(gpointer warning, const GError *error, gpointer r
                                                : json_object());
 }
 
+static gboolean has_token(const Store *store, const char *who)
+{
+    g_autoptr(json_t) users = api_token_list_users(store);
+    JSON_MEMBERS (hash, user, users)
+        if (g_strcmp0(json_string_value(user), who) == 0)
+            return TRUE;
+    return FALSE;
+}
+
 static void on_role_stored(guint64 revision, const GError *error, gpointer user)
 {
     Request *request = user;
-    char *names[] = {request->object, (char *)(gintptr)request->agent->node,
-                     request->agent->config->group, NULL};
+    const Agent *agent = request->agent;
+    const AccountCheck check = {request->object, agent->node, agent->config->group,
+                                has_token(agent->store, request->object)};
     if (error)
         request_answer_on_store_commit(revision, error, request);
     else
-        worker_submit(request->agent->workers,
-                      &(WorkerJob){.key = "accounts",
-                                   .deadline = LOOK_UP_DEADLINE,
-                                   .run = describe_unusable_account,
-                                   .data = g_strdupv(names),
-                                   .free_data = (GDestroyNotify)g_strfreev,
-                                   .free_result = wire_json_free,
-                                   .done = on_account_checked,
-                                   .user = request});
+        worker_submit(request->agent->workers, &(WorkerJob){.key = "accounts",
+                                                            .deadline = LOOK_UP_DEADLINE,
+                                                            .run = describe_unusable_account,
+                                                            .data = account_check_json(&check),
+                                                            .free_data = wire_json_free,
+                                                            .free_result = wire_json_free,
+                                                            .done = on_account_checked,
+                                                            .user = request});
 }
 
 static gboolean check_role_change(const Request *request, GError **error)
