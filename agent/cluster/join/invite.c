@@ -118,6 +118,8 @@ static json_t *describe_cluster(const Invitation *self, GError **error)
         return NULL;
     if (!call_agent_and_collect_result(self, answers, "firewall.list", error))
         return NULL;
+
+    (void)call_agent_and_collect_result(self, answers, "api.status", NULL); /* for a warning */
     return g_steal_pointer(&answers);
 }
 

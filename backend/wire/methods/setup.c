@@ -62,8 +62,8 @@ const WireMethod wire_methods_setup[] = {
      "once it reports progress, and whose result has joined (the machine's name) and address"},
     {"cluster.invitation", ADMIN, false, false, PARAMETERS(INVITATION),
      "queries the inviting member about its cluster, without consuming the code",
-     "node, the member's name; and its replies to cluster.status, link.list, cluster.guests "
-     "and firewall.list, keyed by method"},
+     "node, the member's name; and its replies to cluster.status, link.list, cluster.guests, "
+     "firewall.list and api.status, keyed by method"},
     TASK_ROW("cluster.enter", ADMIN, enter_parameters,
              "joins a cluster by the one-time code that a member shows"),
     {"network.restore_plan", ADMIN, false, false, NULL, "what network.restore would change",

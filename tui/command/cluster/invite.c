@@ -280,6 +280,7 @@ gboolean command_cluster_join_with_code(const CommandContext *cmd, GError **erro
                           error))
         return FALSE;
     test_firewall_after_join(cmd, joiner, json_object_get(offer, "firewall.list"), filtered);
+    join_warn_if_api_is_off(cmd, json_object_get(offer, "api.status"), joiner);
 
     const ClusterStatusResult status =
         cluster_status_result(json_object_get(offer, "cluster.status"));

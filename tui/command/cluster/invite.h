@@ -26,3 +26,6 @@ CommandFunction command_cluster_invite, command_cluster_join_with_code;
  * be NULL; the caller frees them. */
 gboolean join_show_plan_for_invitation(const CommandContext *cmd, const json_t *offer,
                                        Connection *joiner, char *addresses[2], GError **error);
+/* member_api: a member's api.status, or NULL if it is unknown. */
+void join_warn_if_api_is_off(const CommandContext *cmd, const json_t *member_api,
+                             Connection *joiner);

@@ -376,14 +376,31 @@ static gboolean join_node_to_cluster(const Join *join, const JoiningNode *joiner
                             joiner->name, joiner->name);
 }
 
+/* A join opens no port by itself, so the new node may be the only one without the API. */
+void join_warn_if_api_is_off(const CommandContext *cmd, const json_t *member_api,
+                             Connection *joiner)
+{
+    if (!wire_get_boolean(member_api, "on", FALSE))
+        return;
+
+    g_autoptr(json_t) own = command_send_rpc(cmd, joiner, "api.status", json_object(), NULL);
+    if (!wire_get_boolean(own, "on", TRUE))
+        command_print_warning("the cluster serves Proxmox VE's API, but %s does not: run "
+                              "'gantry api enable' again",
+                              connection_name(joiner));
+}
+
 static gboolean join_nodes_to_cluster(const Join *join, GError **error)
 {
     g_autoptr(json_t) rows = json_array();
+    g_autoptr(json_t) api =
+        command_send_rpc(join->cmd, join->member, "api.status", json_object(), NULL);
     PTR_EACH (const JoiningNode, joiner, join->joiners) {
         gboolean filtered = firewall_is_enabled_on_node(join->cmd, joiner->connection);
         if (!join_node_to_cluster(join, joiner, error))
             return FALSE;
         firewall_check_access_after_join(join->cmd, join->member, joiner->connection, filtered);
+        join_warn_if_api_is_off(join->cmd, api, joiner->connection);
 
         command_print_prose(join->cmd, "%s is a member of %s\n", joiner->name, join->cluster);
         json_array_append_new(
