@@ -14,7 +14,8 @@ typedef struct {
 #define HARDWARE                                                                               \
     "ostype sockets cores cpu cpulimit cpuunits memory balloon swap numa bios secureboot tpm " \
     "balloon_min machine machine_type scsi_controller vga serial agent rng iothread "
-#define SYSTEM "nameserver searchdomain user password sshkeys shell upgrade userdata check "
+#define SYSTEM                                                                                 \
+    "nameserver searchdomain user password sshkeys shell upgrade userdata check timezone "
 #define APPLICATION                                                                            \
     "env env_file entrypoint command run_as workdir stop_signal restart share_data "
 #define BACKUP                                                                                 \

@@ -57,7 +57,6 @@ OURS = [
     ("guests", r"guest delete desk", r"\g<0> --confirm desk"),
     ("guests", r" --press-key", ""),  # the CD has no installer to wait for
     ("backup", r"((vm|ct)/\d+)/2026\S+", r"$(newest \1)"),
-    ("containers", r"pct set 100", "pct set $(number web)"),  # an earlier page may leave 100 reserved
     ("troubleshooting", r"TASK", "$(gantry task ls --json | jq -r '.[0].id')"),
     (None, r"(\d)0G\b", r"\1G"),  # a node's disk has 16 GiB
     (None, r"\b0\d:[03]0\b", f"{(time.localtime().tm_hour + 12) % 24}:00"),  # so that no schedule fires meanwhile

@@ -54,6 +54,20 @@ static gboolean set_recursive(const GuestSpec *spec, const GuestDeviceSetParams 
     return TRUE;
 }
 
+/* device is NULL for a disk, directory or file. */
+static gboolean set_group(const GuestDeviceSetParams *params, GuestDeviceSpec *device,
+                          GError **error)
+{
+    if (!params->given.gid)
+        return TRUE;
+    if (!device || g_strcmp0(device->kind, "device") != 0)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "gid",
+                               "only a container's device file has a gid: leave it out");
+
+    device->gid = params->gid;
+    return TRUE;
+}
+
 gboolean guest_device_add(GuestChange *change, GError **error)
 {
     const TaskRequest *request = change->task.request;
@@ -79,6 +93,9 @@ gboolean guest_device_add(GuestChange *change, GError **error)
                                    params.optional ? "optional" : "target",
                                    "%s is a %s, which has no such setting", source, found.kind);
 
+        if (!set_group(&params, NULL, error))
+            return FALSE;
+
         GuestDiskSpec *disk = add_passthrough_disk(spec, &params, source, blocks);
         change->added = disk;
         return set_recursive(spec, &params, disk, is_file, error);
@@ -94,6 +111,8 @@ gboolean guest_device_add(GuestChange *change, GError **error)
                                 .target = params.target,
                                 .readonly = params.readonly,
                                 .optional = params.optional};
+    if (!set_group(&params, device, error))
+        return FALSE;
 
     /* Avoid the name of a device that the running guest still has. */
     for (int number = 0; !device->name; number++) {
@@ -128,6 +147,8 @@ gboolean guest_device_set(GuestChange *change, GError **error)
     if (!find_device_or_disk(change, &device, &disk, error))
         return FALSE;
     if (!set_recursive(change->spec, &params, disk, disk && disk->is_file, error))
+        return FALSE;
+    if (!set_group(&params, device, error))
         return FALSE;
 
     change->result = json_object();

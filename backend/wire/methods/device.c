@@ -20,6 +20,9 @@
             .when = "type=ct", .since = "0.5.0",                                               \
             .help = "also bind the mounts below a directory, as for every unprivileged "       \
                     "container"),                                                              \
+        ROW("gid", WIRE_TYPE_INTEGER, false, 0, G_MAXINT32, .label = "Group ID",               \
+            .when = "type=ct", .since = "0.5.0",                                               \
+            .help = "the group in the container that may use a device file"),                  \
         ROW("optional", WIRE_TYPE_BOOLEAN, false, .label = "Optional", .when = "type=vm",      \
             .help = "start the VM even if the USB device is missing")
 #define MAPPING                                                                                \

@@ -79,6 +79,10 @@
      .help = "give the container /dev/fuse, to mount FUSE file systems"},
     {"keyctl", WIRE_TYPE_BOOLEAN, false, .label = "Keyrings", .when = "type=ct", .since = "0.2.0",
      .initial = "true", .help = "allow the system call keyctl, which Docker needs"},
+#ifndef SPEC
+    {"timezone", WIRE_TYPE_STRING, false, 1, 64, .label = "Time zone", .when = "type=ct", .since = "0.5.0",
+     .help = "Europe/Berlin, or host for the node's" BY_DEFAULT("the template's")},
+#endif
     {"check", WIRE_TYPE_STRING, false, 1, 4096, .label = "Health check", .secret = true,
      .since = "0.5.0", .help = "tcp:PORT, exec:COMMAND or none; a warning is raised while it keeps failing"},
 

@@ -16,7 +16,7 @@ const SettingGroup setting_groups[] = {
      "not set"},
     {"Display", "vga clipboard", "none", "graphic"},
     {"Boot order", "boot", "not set"},
-    {"Features", "nesting fuse keyctl", "none", "docker"},
+    {"Features", "nesting fuse keyctl timezone", "none", "docker"},
     {"DNS", "nameserver searchdomain", "not set"},
     {"Login", "user password sshkeys shell upgrade userdata seed", "as set inside the guest",
      "cloud-init cloudinit"},
