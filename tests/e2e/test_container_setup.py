@@ -311,8 +311,11 @@ def way_in(lab, rpc):
         own = file.read().strip()
     with proves("on a terminal one's own key is offered"), command("asked", "--address", "10.9.0.7/24") as terminal:
         terminal.shows(r"log in \(~/.ssh/id_ed25519.pub\)\? \[Y/n\]")
-        terminal.go("Enter", r"ssh root@10\.9\.0\.7", "gantry guest shell asked", "has no SSH server", "ended")
+        terminal.go("Enter", "gantry guest shell asked", "has no SSH server", "ended")
+        assert "ssh root@" not in terminal.screen(), "ssh is advised without a server"
     holds("root has it", own, keys("asked"))
+    served = create(rpc, "served", template(lab, {"usr/sbin/dropbear": ""}), sshkeys=[own], address="10.9.0.8/24")
+    same("with a server, ssh is advised", "Log in with your key: ssh root@10.9.0.8", served["result"]["remarks"][0])
     with proves("it can be declined"), command("declined") as terminal:
         terminal.shows("Y/n")
         terminal.go(["n", "Enter"], "ended")

@@ -127,15 +127,14 @@ GuestSpec *guest_create_build_spec(GuestKind kind, const json_t *given, GError *
 
 /* Returns the login user, or NULL if unknown. The cloud images of these distributions name
  * their default user after the distribution. */
-static const char *guess_login_user(const GuestDriver *driver, const GuestSpec *spec,
-                                    const char *source)
+static const char *guess_login_user(const GuestDriver *driver, const GuestSpec *spec)
 {
     static const char *const users[] = {"debian", "ubuntu", "fedora",  "almalinux",
                                         "rocky",  "alpine", "opensuse"};
     if (!driver->seeded)
         return "root";
 
-    const char *user = spec->user;
+    const char *user = spec->user, *source = spec->disks ? spec->disks->image : NULL;
     g_autofree char *file = g_path_get_basename(source ? source : "");
     g_autofree char *image = g_ascii_strdown(file, -1);
     for (size_t i = 0; !user && i < G_N_ELEMENTS(users); i++)
@@ -156,19 +155,18 @@ static json_t *ssh_login_hint(const char *user, const char *name, const GuestNic
                         user ? "" : "; USER is the image's default user");
 }
 
-/* Returns login hints for the task's result, as a new array. */
+/* Returns login hints for the task's result, as a new array. The one for SSH comes later, when
+ * the guest's files are known. */
 static json_t *build_login_hints(const GuestDriver *driver, const GuestSpec *spec,
                                  gboolean starts)
 {
     json_t *remarks = json_array();
     const char *name = spec->name, *image = spec->disks ? spec->disks->image : NULL;
-    const char *user = guess_login_user(driver, spec, image);
+    const char *user = guess_login_user(driver, spec);
     gboolean keys = spec->sshkeys.count > 0, password = spec->password != NULL, iso = FALSE;
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
         iso |= disk->cdrom && disk->volume;
 
-    if (keys && spec->nics)
-        json_array_append_new(remarks, ssh_login_hint(user, name, spec->nics));
     if (password)
         wire_array_add_printf(remarks,
                               "Log in as %s with the password: gantry guest console %s",
@@ -311,6 +309,7 @@ gboolean guest_create_run(const TaskRequest *request, const Job *job, json_t **r
         return FALSE;
 
     apply_image_defaults(spec, job);
+    const char *user = guess_login_user(creation.driver, spec);
     g_autoptr(json_t) remarks = build_login_hints(creation.driver, spec, params.start);
     add_windows_hints(spec, &params, remarks);
     warn_of_windows_11_requirements(spec, job);
@@ -330,6 +329,8 @@ gboolean guest_create_run(const TaskRequest *request, const Job *job, json_t **r
     if (!guest_creation_end(&creation, result, error))
         return FALSE;
 
+    if (spec->sshkeys.count > 0 && spec->nics && !spec->lacks_ssh_server)
+        json_array_insert_new(remarks, 0, ssh_login_hint(user, spec->name, spec->nics));
     if (guest_is_application(spec))
         wire_array_add_printf(remarks, "Read its output: gantry guest logs %s", spec->name);
     if (spec->emulated && json_array_size(remarks) > 0 && !params.spec)

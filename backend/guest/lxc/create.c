@@ -164,6 +164,7 @@ gboolean lxc_create(const GuestSettings *settings, const char *native, GuestSpec
     if (!lxc_raw_validate_config_lines(config->str, NULL, spec, job, error))
         return FALSE;
 
+    spec->lacks_ssh_server = !lxc_identity_has_ssh_server(rootfs);
     if (!personalize_system(rootfs, spec, config, job, error))
         return FALSE;
     if (!lxc_volumes_prepare_first(spec, job, error))

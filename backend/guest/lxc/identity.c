@@ -301,6 +301,11 @@ static gboolean has_sshd(const LxcRootfs *root)
     return lxc_rootfs_exists(root, "usr/sbin/sshd");
 }
 
+gboolean lxc_identity_has_ssh_server(const LxcRootfs *root)
+{
+    return has_sshd(root) || lxc_rootfs_exists(root, "usr/sbin/dropbear");
+}
+
 /* Copies two files of the node to `path` and `path`.pub in the container. */
 static gboolean install_key_pair(const LxcRootfs *root, const char *path, const char *file,
                                  const char *public_file, GError **error)
@@ -425,7 +430,7 @@ static gboolean add_authorized_keys(const LxcRootfs *root, WireStrings keys, con
     STRINGS_EACH (key, keys)
         if (!strstr(text->str, key))
             g_string_append_printf(text, "%s\n", key);
-    if (!has_sshd(root) && !lxc_rootfs_exists(root, "usr/sbin/dropbear"))
+    if (!lxc_identity_has_ssh_server(root))
         job_warn(job, "the container has no SSH server: install one inside it to log in with "
                       "the keys");
 

@@ -36,6 +36,7 @@ gboolean lxc_identity_set_timezone(const LxcRootfs *root, const char *zone, cons
 /* Applies the fields password (a hash) and sshkeys, if given. Root's existing keys are kept. */
 gboolean lxc_identity_set_root_credentials(const LxcRootfs *root, const GuestSpec *spec,
                                            const Job *job, GError **error);
+gboolean lxc_identity_has_ssh_server(const LxcRootfs *root);
 /* Returns ID and ID_LIKE from the container's os-release(5), lower-case and space-separated, as
  * a new string. NULL if the file is missing or its ID is not a plain word. */
 char *lxc_identity_read_distribution(const LxcRootfs *root);

@@ -97,6 +97,8 @@ typedef struct GuestSpec {
         const char *from, *to;
     } rename; /* pending; use guest_spec_pending_new_name() */
 
+    bool lacks_ssh_server; /* set by GuestDriver.create, if it can tell; not in the JSON */
+
     GPtrArray *memory_kept;
     json_t *values_kept;
 } GuestSpec;
