@@ -265,6 +265,8 @@ static gboolean try_move_to_satisfy_rules(PlacementCluster *cluster, PlacementGu
     return node != PLACEMENT_NONE;
 }
 
+#define COPY_DISKS "copy the disks, with --with-disks"
+
 /* Explains why the guests cannot move to any of the nodes that would satisfy their rules. */
 static char *describe_move_obstacles(const PlacementCluster *cluster,
                                      const PlacementGuestGroup *unit, const MoveNeed *need)
@@ -285,6 +287,11 @@ static char *describe_move_obstacles(const PlacementCluster *cluster,
 
     if (!text->len)
         g_string_append(text, "it has been moved once already");
+
+    const int least = need->mandatory ? 0 : need->preference + 1;
+    if (unit->moved == PLACEMENT_NONE &&
+        choose_target_node(cluster, unit, least, TRUE) != PLACEMENT_NONE)
+        g_string_append(text, ": " COPY_DISKS);
     return g_string_free(text, FALSE);
 }
 
@@ -410,7 +417,8 @@ static void plan_move_of_affinity_group(PlacementCluster *cluster, PlacementGues
     if (!reason && !placement_rank_allows_auto_move(&rank, copies)) {
         g_autofree char *objection =
             placement_why_node_unsuitable(cluster, &unit->whole, &rank);
-        reason = g_strdup_printf("%s %s", cluster->nodes[node].name, objection);
+        reason = g_strdup_printf("%s %s%s", cluster->nodes[node].name, objection,
+                                 rank.verdict == PLACEMENT_COPIES ? ": " COPY_DISKS : "");
     }
 
     if (reason)
