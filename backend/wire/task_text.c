@@ -77,6 +77,14 @@ static char *format_setting(const TaskTextFacts *facts, const WireParameter *row
     g_autofree char *label = task_text_lowercase_first(row->label ? row->label : row->name);
     g_strdelimit(label, "_", ' ');
 
+    /* These labels are commands, not the names of settings. */
+    if (g_str_equal(row->name, "env"))
+        return g_strdup("new variables");
+    if (value && g_str_equal(row->name, "unset_env"))
+        return g_strdup_printf("%s removed from its variables", value);
+    if (value && g_str_equal(row->name, "revert"))
+        return g_strdup_printf("its pending %s reverted", value);
+
     if (!value || row->names == WIRE_NAMES_FILE)
         return g_strdup_printf("%snew %s", g_str_has_suffix(label, "s") ? "" : "a ", label);
     if (g_str_equal(row->name, "unset"))
