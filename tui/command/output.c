@@ -219,12 +219,12 @@ static Grid grid_from_rows(const CommandColumn *columns, const json_t *rows)
 }
 
 /* Returns the column's next smaller cell width, and sets *longer to the number of wider
- * cells. */
+ * cells. The heading always fits. */
 static int next_smaller_cell_width(const Grid *grid, size_t column, size_t *longer)
 {
-    int width = 0;
+    int width = text_display_width(grid->cells[0][column], true);
     *longer = 0;
-    for (size_t r = 0; r < grid->rows; r++) {
+    for (size_t r = 1; r < grid->rows; r++) {
         int cell = text_display_width(grid->cells[r][column], true);
         if (cell >= grid->widths[column])
             ++*longer;
@@ -235,9 +235,11 @@ static int next_smaller_cell_width(const Grid *grid, size_t column, size_t *long
 }
 
 /* Narrows the table by letting a few long cells overflow their column, starting with those that
- * save the most width. */
+ * save the most width. If the other rows would wrap all the same, the columns stay aligned. */
 static void grid_shrink_to_width(Grid *grid, int max_width)
 {
+    const size_t allowed = grid->rows / 4; /* none of one or two rows */
+    g_autofree int *aligned = g_memdup2(grid->widths, grid->columns * sizeof *aligned);
     int total = -2;
     size_t taken = 0, longer = 0;
     for (size_t c = 0; c < grid->columns; c++)
@@ -250,14 +252,16 @@ static void grid_shrink_to_width(Grid *grid, int max_width)
             int less = grid->right[c]
                            ? 0
                            : grid->widths[c] - next_smaller_cell_width(grid, c, &longer);
-            if (less > saved && (taken + longer) * 4 <= MAX(grid->rows, 4)) {
+            if (less > saved && taken + longer <= allowed) {
                 saved = less;
                 best = c;
                 best_longer = longer;
             }
         }
-        if (!saved)
+        if (!saved) {
+            memcpy(grid->widths, aligned, grid->columns * sizeof *aligned);
             return;
+        }
 
         grid->widths[best] -= saved;
         total -= saved;
