@@ -4,6 +4,7 @@
 #include "tui/app/setup.h"
 #include "tui/command/command.h"
 #include "tui/command/output.h"
+#include "tui/command/spelling.h"
 #include "tui/connection/connection.h"
 #include "tui/connection/ssh/known_hosts.h"
 #include "tui/view/views.h"
@@ -13,6 +14,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 enum { EXIT_USAGE = 2, JOIN_TIMEOUT = 500 /* ms */, IDLE_MAX = 10080 /* minutes */ };
 
@@ -103,13 +105,27 @@ static int report_error(const GError *error)
     return wire_error_exit_status(wire_error_code(error));
 }
 
+/* Without a terminal, a word such as "problems" was meant as a command, not as a node. */
+static int report_console_error(const Options *options, char *word, GError *error)
+{
+    const gboolean has_terminal = isatty(STDIN_FILENO) && isatty(STDOUT_FILENO);
+    if (has_terminal || !word || !command_word_resembles_noun(word))
+        return report_error(error);
+    if (known_hosts_has_target(options->command.ssh_config, word))
+        return report_error(error);
+
+    g_free(error->message);
+    error->message = command_explain_unknown_command((char *[]){word, NULL});
+    return report_error(error);
+}
+
 static int run_console(const Options *options, char *const *targets)
 {
     g_autoptr(GPtrArray) words = g_ptr_array_new();
     g_autoptr(GError) error = NULL;
     g_ptr_array_extend(words, options->command.targets, NULL, NULL);
-    for (; *targets; targets++)
-        g_ptr_array_add(words, *targets);
+    for (char *const *target = targets; *target; target++)
+        g_ptr_array_add(words, *target);
     g_ptr_array_add(words, NULL);
 
     g_autoptr(ConsoleSetup) setup =
@@ -133,7 +149,7 @@ static int run_console(const Options *options, char *const *targets)
                    : wire_error_exit_status(WIRE_ERROR_UNREACHABLE);
 
     if (!console_run(console, &error))
-        return report_error(error);
+        return report_console_error(options, targets[0], error);
     return 0;
 }
 

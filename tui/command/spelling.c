@@ -63,9 +63,9 @@ static const struct {
 
 /* Maps other tools' nouns to ours. Only suggested, since each could be a node's name. */
 static const char *const foreign_nouns[][2] = {
-    {"container", "ct"}, {"containers", "ct"},  {"lxc", "ct"},         {"pct", "ct"},
-    {"qm", "vm"},        {"host", "node"},      {"iso", "image"},      {"job", "schedule"},
-    {"disk", "volume"},  {"bridge", "network"}, {"template", "image"},
+    {"container", "ct"},  {"containers", "ct"}, {"lxc", "ct"},         {"pct", "ct"},
+    {"qm", "vm"},         {"host", "node"},     {"iso", "image"},      {"job", "schedule"},
+    {"jobs", "schedule"}, {"disk", "volume"},   {"bridge", "network"}, {"template", "image"},
 };
 
 static gboolean list_contains(const char *list, const char *word)
@@ -172,6 +172,8 @@ static GPtrArray *list_subcommand_names(const char *noun)
 static const Command *guess_mistyped_subcommand(const char *noun, const char *word)
 {
     g_autoptr(GPtrArray) verbs = list_subcommand_names(noun);
+    if (!word && !command_find(noun, NULL))
+        word = "ls";
     if (!word || command_find_command_or_alias(noun, word))
         return command_find_command_or_alias(noun, word);
 
@@ -204,6 +206,11 @@ gboolean command_argv_looks_mistyped(char *const *words)
 
     const char *noun = guess_command_noun(words[0]);
     return noun && words[1] && command_find(noun, words[1]);
+}
+
+gboolean command_word_resembles_noun(const char *word)
+{
+    return word[strspn(word, G_CSET_a_2_z G_CSET_A_2_Z)] == '\0' && guess_command_noun(word);
 }
 
 /* Guesses the command for arguments that do not begin with a noun: "iso ls", "nic ls",

@@ -17,6 +17,8 @@ const Command *command_find_command_for_argv(char *const *words);
 
 /* Whether words that begin with no noun are a mistyped command rather than node names. */
 gboolean command_argv_looks_mistyped(char *const *words);
+/* Whether the word is nearly a noun, as "problems" is, but not a name such as "node1". */
+gboolean command_word_resembles_noun(const char *word);
 /* Returns one line that explains why the arguments are not a command, with a suggestion. The
  * caller frees it. */
 char *command_explain_unknown_command(char *const *words);
