@@ -156,6 +156,12 @@ static void complete_verbs(const char *prefix, const char *noun)
     for (const char *const *verb = spelling_common_verbs; *verb; verb++)
         if (command_find_command_or_alias(noun, *verb) && !command_find(noun, *verb))
             print_completion_candidate(prefix, *verb);
+
+    const CommandGroup *group;
+    for (guint i = 0; (group = command_get_group(noun, i)); i++)
+        SPLIT_EACH (verb, group->verbs, " ")
+            if (command_find_command_or_alias(noun, verb))
+                print_completion_candidate(prefix, verb);
 }
 
 static void complete_options(const char *prefix, const Command *command)

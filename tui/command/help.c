@@ -1,5 +1,7 @@
 #include "tui/command/help.h"
 
+#include "backend/base/each.h"
+#include "backend/base/text.h"
 #include "tui/command/arguments.h"
 #include "tui/command/spelling.h"
 #include "tui/screen/text.h"
@@ -75,76 +77,75 @@ static void append_term_and_explanation(GString *text, const char *term, int col
 
 /* ---- a noun ---- */
 
-/* Headings that group the many guest verbs. A verb goes under the first heading whose pattern
- * it matches. */
-static const char *const verb_groups[][2] = {
-    {"Power", "^(start|shutdown|stop|reboot|reset|pause|resume|save|discard|autostart|nmi)$"},
-    {"Consoles", "^(console|shell|exec|view|display|screenshot|sendkey)$"},
-    {"Snapshots and copies", "snapshot|rollback|clone|template"},
-    {"Disks and drives", "disk|drive|insert|eject|media"},
-    {"Network interfaces", "^nic"},
-    {"Between nodes", "migrate|recover|take"},
-};
-
-static void append_subcommand_help(GString *text, const char *verb, const Command *command,
-                                   GHashTable *shown)
+/* An alias for a command of another noun says what it does, since that one is not in sight. */
+static void append_verb(GString *text, const char *noun, const char *verb)
 {
-    g_autofree char *term = g_strconcat("  ", verb, NULL);
-    g_hash_table_add(shown, (gpointer)(gintptr)command);
-    append_term_and_explanation(text, term, VERB_COLUMN, command->help);
-}
-
-static void append_help_for_matching_verbs(GString *text, const char *noun, const char *heading,
-                                           const char *pattern, GHashTable *shown)
-{
-    for (const Command *c = command_table(); c->noun; c++) {
-        if (strcmp(c->noun, noun) != 0 || !c->verb || g_hash_table_contains(shown, c) ||
-            !g_regex_match_simple(pattern, c->verb, 0, 0))
-            continue;
-        if (heading)
-            g_string_append_printf(text, "\n%s:\n", g_steal_pointer(&heading));
-        append_subcommand_help(text, c->verb, c, shown);
-    }
-}
-
-static void append_command_group_usage(GString *text, const Command *first)
-{
-    g_autoptr(GHashTable) shown = g_hash_table_new(NULL, NULL);
-    const char *noun = first->noun;
-    if (!first->verb) {
-        g_string_append_printf(text, "usage: gantry %s\n\n", noun);
-        append_term_and_explanation(text, "", 2, first->help);
+    const Command *command = command_find_command_or_alias(noun, verb);
+    if (!command)
         return;
-    }
 
-    g_string_append_printf(text, "usage: gantry %s VERB [ARGUMENTS]\n\n", noun);
-    for (const char *const *verb = spelling_common_verbs; *verb; verb++) {
-        const Command *command = command_find_command_or_alias(noun, *verb);
-        if (!command || !command->verb) /* a command without verbs matches any verb */
-            continue;
-        g_autofree char *term = g_strconcat("  ", *verb, NULL), *name = command_name(command);
-        g_autofree char *same = g_strconcat("the same as ", name, NULL);
-        if (g_str_equal(command->noun, noun) &&
-            command_verbs_are_synonyms(command->verb, *verb))
-            append_subcommand_help(text,
-                                   g_str_equal(command->verb, "create") ? command->verb : *verb,
-                                   command, shown);
-        else
-            append_term_and_explanation(text, term, VERB_COLUMN, same);
-    }
+    g_autofree char *term = g_strconcat("  ", verb, NULL), *name = command_name(command);
+    g_autofree char *explanation = NULL;
+    if (!g_str_equal(command->noun, noun))
+        explanation = g_strdup_printf("%s (the same as %s)", command->help, name);
+    else if (command_verbs_are_synonyms(command->verb, verb))
+        explanation = g_strdup(command->help);
+    else
+        explanation = g_strconcat("the same as ", name, NULL);
 
-    for (size_t i = 0;
-         (first->type || g_str_equal(noun, "guest")) && i < G_N_ELEMENTS(verb_groups); i++)
-        append_help_for_matching_verbs(text, noun, verb_groups[i][0], verb_groups[i][1], shown);
-    append_help_for_matching_verbs(text, noun, "More", "", shown);
-    const Command *alone = command_find(noun, NULL);
-    if (alone)
-        append_subcommand_help(text, "METHOD", alone, shown);
+    append_term_and_explanation(text, term, VERB_COLUMN, explanation);
+}
+
+static gboolean is_common_verb(const char *verb)
+{
+    for (const char *const *common = spelling_common_verbs; *common; common++)
+        if (command_verbs_are_synonyms(verb, *common))
+            return TRUE;
+    return FALSE;
+}
+
+static void append_ungrouped_verbs(GString *text, const Command *first)
+{
+    const char *noun = first->noun;
+    g_string_append_c(text, '\n');
+    for (const char *const *verb = spelling_common_verbs; *verb; verb++)
+        if (!command_find(noun, NULL)) /* else the word would be that command's argument */
+            append_verb(text, noun, *verb);
+
+    for (const Command *c = first; g_strcmp0(c->noun, noun) == 0 && c->verb; c++)
+        if (command_find(noun, NULL) || !is_common_verb(c->verb))
+            append_verb(text, noun, c->verb);
+}
+
+static void append_verbs_of_noun(GString *text, const Command *first)
+{
+    const char *noun = first->noun;
+    g_string_append_printf(text, "%susage: gantry %s VERB [ARGUMENTS]\n", text->len ? "\n" : "",
+                           noun);
+    if (!command_get_group(noun, 0))
+        append_ungrouped_verbs(text, first);
+
+    const CommandGroup *group;
+    for (guint i = 0; (group = command_get_group(noun, i)); i++) {
+        g_autoptr(GString) verbs = g_string_new(NULL);
+        SPLIT_EACH (verb, group->verbs, " ")
+            append_verb(verbs, noun, verb);
+        if (verbs->len) /* a container has no CD drives */
+            g_string_append_printf(text, "\n%s:\n%s", group->heading, verbs->str);
+    }
 
     if (g_str_equal(noun, "image"))
         g_string_append(text, "\nAn image is what a guest is made from: a VM's disk (--image), "
                               "an ISO (--iso) or\na container's template (--template). rm "
                               "takes a name that 'image stored' lists.\n");
+}
+
+static void append_verbless_command(GString *text, const Command *command)
+{
+    g_autofree char *arguments = help_positional_synopsis(command);
+    g_string_append_printf(text, "%susage: gantry %s%s%s\n\n", text->len ? "\n" : "",
+                           command->noun, *arguments ? " " : "", arguments);
+    append_term_and_explanation(text, "", 2, command->help);
 }
 
 char *help_for_noun(const char *noun)
@@ -155,8 +156,11 @@ char *help_for_noun(const char *noun)
         if (strcmp(c->noun, last) == 0 || (noun ? strcmp(c->noun, noun) != 0 : c->type != NULL))
             continue;
 
-        g_string_append(text, text->len ? "\n" : "");
-        append_command_group_usage(text, c);
+        const Command *alone = command_find(c->noun, NULL);
+        if (alone)
+            append_verbless_command(text, alone);
+        if (c->verb)
+            append_verbs_of_noun(text, c);
     }
     return g_string_free(text, FALSE);
 }
@@ -174,22 +178,28 @@ static const char *const value_names[][2] = {
     {"SECONDS", "timeout|^(delay|step|grace|ha_lease|since)$"},
     {"DAYS", "days"},
     {"MIB/S", "bandwidth"},
-    {"ADDRESS", "^(address6?|gateway6?|link[01]|nameserver6?)$"},
-    {"TEXT", "^(notes|description|comment|text)$"},
+    {"ADDRESS", "^(address6?|gateway6?|link[01]|nameserver6?|dest|mailto|open)$"},
+    {"ADDRESS", "^(allow_from|(routed_)?addresses|dns|portals)$"},
+    {"TIME", "^(at|until|every)$"},
+    {"USER", "^(run_as|admin)$"},
+    {"VALUE", "^(by|live|what|aio)$"},
+    {"BACKUP", "^only$"},
+    {"NAME=VALUE", "^env$"},
+    {"TEXT", "^(notes|description|comment|text|search)$"},
     {"URL", "^(url|ping)$"},
     {"TAG", "tags$"},
-    {"DISK", "^disks$"},
+    {"DISK", "^(disks|exclude_disks|wipe|old)$"},
     {"DEVICE", "^boot$"},
-    {"SETTING", "^(unset|revert)$"},
-    {"GUEST", "^(guests|except)$"},
-    {"NODE", "^targets$"},
-    {"NAME", "^(confirm|namespace|user|label|searchdomain)$"},
+    {"SETTING", "^(unset|revert|keep|stated|items)$"},
+    {"GUEST", "^(guests|except|named)$"},
+    {"NODE", "^(targets|beside|nodes)$"},
+    {"NAME", "^(confirm|namespace|user|label|searchdomain|as|rename|unset_env)$"},
     {"TYPE", "^(cpu|ostype|vga|bios|machine)$"},
-    {"MODE", "^cache$"},
-    {"WHEN", "^notify$"},
+    {"MODE", "^(cache|bond|ha_shutdown)$"},
+    {"WHEN", "^(notify|reboot|restart)$"},
     {"ACTION", "^then$"},
-    {"FILE", "^config$"},
-    {"KEY=VALUE", "^(with|also|places)$"},
+    {"FILE", "^(config|answers)$"},
+    {"KEY=VALUE", "^(with|also|places|set)$"},
     {"JSON", "^params$"},
 };
 
@@ -203,14 +213,18 @@ static char *value_placeholder(const WireParameter *p)
     for (size_t i = 0; i < G_N_ELEMENTS(value_names); i++)
         if (g_regex_match_simple(value_names[i][1], p->name, 0, 0))
             return g_strdup(value_names[i][0]);
+    if (p->type == WIRE_TYPE_INTEGER && g_strcmp0(p->unit, "s") == 0)
+        return g_strdup("SECONDS");
     if (p->type == WIRE_TYPE_INTEGER)
         return p->unit ? name_to_metavar(p->unit) : g_strdup("N");
 
+    if (names != WIRE_NAMES_NOTHING && names <= WIRE_NAMES_FILE)
+        return name_to_metavar(wire_object_kind_display_name(names));
+    if (text_is_any(p->name, "from", "to"))
+        return g_strdup(p->type == WIRE_TYPE_STRINGS ? "ADDRESS" : "FILE");
+
     const char *word = strrchr(p->name, '_');
-    return name_to_metavar(names != WIRE_NAMES_NOTHING && names <= WIRE_NAMES_FILE
-                               ? wire_object_kind_display_name(names)
-                           : word ? word + 1
-                                  : p->name);
+    return name_to_metavar(word ? word + 1 : p->name);
 }
 
 char *help_format_value_placeholder(const WireParameter *parameter)
@@ -374,5 +388,12 @@ char *help_for_command(const Command *command)
     for (char **example = examples; *example; example++)
         g_string_append_printf(text, "%s  gantry %s\n",
                                example == examples ? "\nExample:\n" : "", *example);
+
+    /* This is also what `gantry help NOUN` prints, if the noun alone is a command. */
+    const Command *first = command_table();
+    while (!g_str_equal(first->noun, command->noun))
+        first++;
+    if (!command->verb && first->verb)
+        append_verbs_of_noun(text, first);
     return g_string_free(text, FALSE);
 }

@@ -20,6 +20,7 @@
 #include "tui/command/install/image/build.h"
 #include "tui/command/install/installer.h"
 #include "tui/command/table_columns.inc"
+#include "tui/command/table_groups.inc"
 
 #define OWN_ROW(type, name, ...) {#name, WIRE_TYPE_##type, __VA_ARGS__},
 #define OWN(LIST)                                                                              \
@@ -580,6 +581,17 @@ const Command *command_table(void)
 {
     static GOnce once = G_ONCE_INIT;
     return g_once(&once, build_command_table, NULL);
+}
+
+const CommandGroup *command_get_group(const char *noun, guint index)
+{
+    if (text_is_any(noun, "vm", "ct"))
+        noun = "guest";
+
+    for (const CommandGroup *group = verb_groups; group->noun; group++)
+        if (g_str_equal(group->noun, noun) && index-- == 0)
+            return group;
+    return NULL;
 }
 
 const WireMethod *command_find_rpc_method(const Command *command)

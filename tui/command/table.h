@@ -41,14 +41,26 @@ typedef struct {
     const WireParameter *parameters; /* all of the command's parameters; never NULL */
     bool at_node;                    /* the parameter `node` selects the node to call */
     bool takes_over;                 /* call the node in `node`, not the guest's current node */
-    bool plans_effects;              /* --plan shows the effects on guests: see effects.h */
-    const char *type;                /* guest type that a vm or ct command is limited to */
+    CommandPlan plan;
+    const char *type; /* guest type that a vm or ct command is limited to */
 } Command;
+
+/* The verbs of a noun that serve one task. */
+typedef struct {
+    const char *noun;
+    const char *heading;
+    const char *verbs; /* separated by spaces */
+} CommandGroup;
+
+/* The heading of a noun's last group, if it has verbs that people rarely need. */
+#define COMMAND_PLUMBING "Plumbing, for scripts and for Gantry itself"
 
 /* Returns the method's declared columns for its list `key`, or NULL. The caller frees them. */
 CommandColumn *command_columns_for_rpc_result(const WireMethod *method, const char *key);
 /* Returns the commands, terminated by one without a noun. */
 const Command *command_table(void);
+/* Returns the noun's group with that index, or NULL. A noun with few verbs has none. */
+const CommandGroup *command_get_group(const char *noun, guint index);
 /* "guest start"; caller frees. */
 char *command_name(const Command *command);
 /* Whether --no-wait has an effect. */

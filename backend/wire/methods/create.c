@@ -93,7 +93,7 @@ static const WireParameter change_parameters[] = {
     {"spec", WIRE_TYPE_OBJECT, true, .secret = true,
      .help = "the desired guest spec, in the format of 'gantry guest spec'"},
     {"digest", WIRE_TYPE_STRING, false, 1, 32, .names = WIRE_NAMES_DIGEST,
-     .help = "apply only if the definition still has this digest from guest.spec"},
+     .help = "apply only if the definition still has this digest of the guest's spec"},
     {"password", WIRE_TYPE_STRING, false, 1, 256, .secret = true,
      .help = "a new password for the login user, in place of the spec's"},
     {"live", WIRE_TYPE_STRINGS, false, 0, 2, .choices = "network|disk", .since = "0.3.0",

@@ -23,7 +23,7 @@ enum { TEXT_MAX = 512 << 10 };
 /* Parameters common to all methods that change the firewall. */
 #define CHANGE_END                                                                             \
     ROW("digest", WIRE_TYPE_STRING, false, 1, 64,                                              \
-        .help = "apply only if the rules still have this digest from firewall.list"),          \
+        .help = "apply only if the rules still have this digest of their listing"),            \
         ROW("client", WIRE_TYPE_STRING, false, 1, 64,                                          \
             .help = "'ADDRESS PORT' or 'local' of a client that cannot confirm: a change to "  \
                     "node rules is kept immediately, unless it would lock someone out"),       \

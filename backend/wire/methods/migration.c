@@ -140,7 +140,7 @@ const WireMethod wire_methods_move[] = {
                 FIELD("note", STRING, "the same", .since = "0.5.0")),
         LISTS({"guests", "drained_guest", drained_guest_fields})),
     TASK_ROW("node.undrain", OPERATOR, undrain_parameters,
-             "ends maintenance, and brings back the guests that node.drain migrated away"),
+             "ends maintenance, and brings back the guests that the drain migrated away"),
     TASK_ROW(
         "guest.plan", OPERATOR, migrate_parameters,
         "checks whether a guest can migrate, and lists the obstacles",

@@ -27,10 +27,11 @@ static const WireParameter needs_here_parameters[] = {
 
 static const WireParameter removal_parameters[] = {
     GUEST,
-    {"disks", WIRE_TYPE_STRINGS, false, 0, 64, .help = "as for guest.delete"},
-    {"all_disks", WIRE_TYPE_BOOLEAN, false, .help = "as for guest.delete"},
-    {"owned_only", WIRE_TYPE_BOOLEAN, false, .help = "as for guest.delete"},
-    {"unused", WIRE_TYPE_BOOLEAN, false, .help = "as for guest.delete"},
+    {"disks", WIRE_TYPE_STRINGS, false, 0, 64, .help = "with these disks"},
+    {"all_disks", WIRE_TYPE_BOOLEAN, false, .help = "with its attached disks"},
+    {"owned_only", WIRE_TYPE_BOOLEAN, false,
+     .help = "except a VM's disks that do not have its number in their name"},
+    {"unused", WIRE_TYPE_BOOLEAN, false, .help = "with its unused volumes"},
     END_OF_PARAMETERS};
 
 static const WireParameter rollback_plan_parameters[] = {
@@ -67,7 +68,7 @@ const WireMethod wire_methods_needs[] = {
      "which guests of this node use paths of another node",
      "users of each path, as text or null"},
     {"guest.removal", ADMIN, false, false, removal_parameters,
-     "what guest.delete would remove, and what would stay",
+     "what deleting a guest would remove, and what would stay",
      "files, kept and any references; an error when it would be refused",
      LISTS({"files", "removal_file", removal_file_fields},
            {"references", "guest_reference", guest_reference_fields})},
