@@ -10,6 +10,7 @@
 #include "tui/command/guest/guests.h"
 #include "tui/command/help.h"
 #include "tui/command/output.h"
+#include "tui/command/plan.h"
 #include "tui/command/spelling.h"
 #include "tui/command/warning.h"
 
@@ -103,15 +104,16 @@ static const char *next_option_value(Parser *parser, const char *equals, const c
 static const WireParameter *find_option(const Parser *parser, const char *name)
 {
     g_autofree char *key = g_strdelimit(g_strdup(name), "-", '_');
-    const WireParameter *p = wire_parameters_find(parser->command->parameters, key);
+    const WireParameter *p = plan_find_option(parser->command, key);
+    if (!p)
+        p = wire_parameters_find(parser->command->parameters, key);
     return p && !arguments_is_positional(p) ? p : NULL;
 }
 
 /* Finds a backup option by the name that backup jobs or Proxmox VE use for it. */
 static const WireParameter *find_synonym(const Parser *parser, const char *name)
 {
-    static const char *const synonyms[][2] = {
-        {"dry-run", "preview"}, {"exclude", "except"}, {"vmid", "guests"}};
+    static const char *const synonyms[][2] = {{"exclude", "except"}, {"vmid", "guests"}};
     const char *ours = g_str_has_prefix(name, "keep-") ? name + strlen("keep-") : NULL;
     for (size_t i = 0; i < G_N_ELEMENTS(synonyms); i++)
         if (g_str_equal(name, synonyms[i][0]))

@@ -11,6 +11,7 @@
 #include "tui/command/help.h"
 #include "tui/command/node/updates.h"
 #include "tui/command/output.h"
+#include "tui/command/plan.h"
 #include "tui/command/spelling.h"
 #include "tui/command/warning.h"
 #include "tui/model/parameter.h"
@@ -192,7 +193,7 @@ static gboolean run_command_handler(const CommandContext *cmd, GError **error)
     const char *subject = cmd->command->loses
                               ? wire_get_string(cmd->params, cmd->command->parameters->name, "")
                               : "";
-    return command_confirm_data_loss(cmd, subject, error) && cmd->command->run(cmd, error);
+    return command_confirm_data_loss(cmd, subject, error) && plan_run_command(cmd, error);
 }
 
 static int run_command(const Command *command, CommandOptions *options, char *const *words)

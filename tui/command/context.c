@@ -9,6 +9,7 @@
 #include "tui/command/extra_parameters.h"
 #include "tui/command/guest/effects.h"
 #include "tui/command/output.h"
+#include "tui/command/plan.h"
 #include "tui/command/warning.h"
 #include "tui/prompt/ask.h"
 #include "tui/screen/markup.h"
@@ -171,10 +172,9 @@ json_t *command_params_for_method(const CommandContext *cmd, const WireMethod *m
 json_t *command_send_rpc(const CommandContext *cmd, Connection *connection, const char *method,
                          json_t *params, GError **error)
 {
-    if (command_wants_effects_plan(cmd) && wire_method_find(method)->audited) {
+    if (!plan_check_call(cmd, method, error)) {
         json_decref(params);
-        return wire_fail_null(error, WIRE_ERROR_INTERNAL, "%s has no plan: nothing was changed",
-                              method);
+        return NULL;
     }
 
     command_warn_of_effects(cmd, connection, method, params);

@@ -132,7 +132,7 @@ CommandFunction command_run_method_or_print_plan;
  * creates objects of its kind. Settings that are not given keep their values. */
 CommandFunction command_modify_object_settings, command_guest_set, command_storage_set,
     command_image_remove;
-CommandFunction command_run_method, command_guest_delete, command_log,
+CommandFunction command_run_method, command_guest_delete, command_guest_removal, command_log,
     command_events;                                                 /* task.c */
 CommandFunction command_doctor, command_doctor_accept;              /* node/doctor.c */
 CommandFunction command_node_log, command_node_service;             /* node/service.c */

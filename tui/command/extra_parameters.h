@@ -117,8 +117,6 @@ WIRE_STRUCT(MigrateArguments, migrate_arguments, MIGRATE)
 
 #define PLAN(X) X(BOOLEAN, plan, .help = "only show what would change, stay or be left out")
 WIRE_STRUCT(PlanArguments, plan_arguments, PLAN)
-#define EFFECTS_PLAN(X) \
-    X(BOOLEAN, plan, .help = "only show the effects on guests, such as a job that would fail")
 
 #define NOTES(X) X(GUEST, guest, true, .help = "vm/100, 100 or the guest's name")
 

@@ -11,6 +11,7 @@ command_sources += files(
   'help.c',
   'atomic_file.c',
   'output.c',
+  'plan.c',
   'set.c',
   'show.c',
   'spelling.c',

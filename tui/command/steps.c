@@ -6,6 +6,7 @@
 #include "backend/wire/task.h"
 #include "tui/command/extra_parameters.h"
 #include "tui/command/output.h"
+#include "tui/command/plan.h"
 #include "tui/prompt/ask.h"
 #include "tui/screen/markup.h"
 #include "tui/screen/text.h"
@@ -19,6 +20,11 @@ enum { STEP_DEADLINE = 300000 /* ms */, DEFAULT_WIDTH = 80, MAX_WIDTH = 100 /* c
 json_t *command_call_rpc(const CommandContext *cmd, Connection *connection, const char *method,
                          json_t *params, GError **error)
 {
+    if (!plan_check_call(cmd, method, error)) {
+        json_decref(params);
+        return NULL;
+    }
+
     json_t *result = client_call(cmd->client, connection, method, params, STEP_DEADLINE, error);
     if (!result && connection)
         g_prefix_error(error, "%s: ", connection_name(connection));
@@ -115,8 +121,11 @@ gboolean command_print_prose_or_data(const CommandContext *cmd, json_t *result,
 
 gboolean command_ask_to_continue(const CommandContext *cmd, const char *done, GError **error)
 {
+    if (plan_is_wanted(cmd, PLAN_UNTIL_QUESTION))
+        return plan_stop_command(error);
     if (confirm_arguments(cmd->params).yes)
         return TRUE;
+
     g_autofree char *answer = ask_yes_or_no("\nGo on? [y/N] ", 0);
     if (answer &&
         (g_ascii_strcasecmp(answer, "y") == 0 || g_ascii_strcasecmp(answer, "yes") == 0))

@@ -1,6 +1,6 @@
 #include "tui/command/table.h"
 
-#include "backend/wire/values/effects.h"
+#include "backend/base/text.h"
 #include "tui/command/backup/keys.h"
 #include "tui/command/cluster/invite.h"
 #include "tui/command/cluster/selftest.h"
@@ -12,6 +12,7 @@
 #include "tui/command/network/firewall.h"
 #include "tui/command/node/report.h"
 #include "tui/command/node/updates.h"
+#include "tui/command/plan.h"
 
 #include <string.h>
 
@@ -31,7 +32,8 @@
             .name = NULL                                                                       \
         }                                                                                      \
     }
-/* A command that shows a plan, asks for confirmation, then makes several calls. */
+/* A command that shows a plan, asks for confirmation, then makes several calls. It
+ * must change nothing before command_ask_to_continue(), where --plan ends it. */
 #define PLANNED .confirms = true, .attended = true
 
 /* For nouns without a show method: shows the object's row from `gantry NOUN ls`. */
@@ -138,8 +140,8 @@ static const Command commands[] = {
      OWN(MIGRATE), .several = true, PLANNED,
      .help = "migrates guests to another node of the cluster; shows a plan first"},
     {"guest", "recover", command_guest_recover, "guest.recover"},
-    {"guest", "removal", command_show, "guest.removal", .object = OBJECT_GUEST},
-    {"guest", "delete", command_guest_delete, "guest.delete"},
+    {"guest", "removal", command_guest_removal, "guest.removal", .object = OBJECT_GUEST},
+    {"guest", "delete", command_guest_delete, "guest.delete", .plan_verb = "removal"},
     {"guest", "view", command_guest_view_display, "guest.display",
      .help = "shows a VM's screen in this terminal, with its keyboard; Ctrl-] leaves"},
     {"guest", "screenshot", command_screenshot, "guest.screenshot", OWN(SCREENSHOT),
@@ -233,10 +235,12 @@ static const Command commands[] = {
     {"volume", "snapshot", command_run_method, "volume.snapshot", .creates = "snapshot"},
     {"backup", "ls", command_list_from_all_members, "backup.list", "backups", .optional = "of"},
     {"backup", "show", command_show_listed_item, "backup.list", SHOWS("a backup")},
-    {"backup", "run", command_run_method, "backup.run", .several = true, .creates = "backup"},
+    {"backup", "run", command_run_method, "backup.run", .several = true, .creates = "backup",
+     .remarks_tell_outcome = true},
     {"backup", "all", command_backup_all, "backup.all", .confirms = true},
     {"backup", "restore", command_run_method_or_print_plan, "backup.restore", OWN(PLAN),
-     .creates = "guest"},
+     .creates = "guest", .remarks_tell_outcome = true},
+    {"backup", "test", command_run_method, "backup.test", .remarks_tell_outcome = true},
     {"backup", "files", command_backup_files, "backup.files", "files", .without = "from",
      .optional = "path"},
     {"backup", "get", command_backup_download_file, "backup.get", .without = "no_tar",
@@ -251,8 +255,7 @@ static const Command commands[] = {
     {"backup", "keys", command_list_rows_from_given_nodes, "backup.keys", "keys"},
     {"backup", "key-create", command_call_and_print_text, "backup.key_create", "file"},
     {"backup", "key-export", command_call_and_print_text, "backup.key_export", "file"},
-    {"backup", "key-remove", command_backup_key_remove, "backup.key_remove", OWN(PLAN),
-     .confirms = true},
+    {"backup", "key-remove", command_backup_key_remove, "backup.key_remove", .confirms = true},
     {"backup", "restore-settings", command_call_and_print_text, "backup.restore_settings",
      "report"},
     {"backup", "adopt", command_call_and_print_text, "backup.adopt", "report"},
@@ -399,7 +402,7 @@ static const Command commands[] = {
     {"rule", "move", command_rebalance, "rule.move", .confirms = true},
     {"replica", "ls", command_list_rows_from_given_nodes, "replica.list", "replicas"},
     {"replica", "test", command_replica_test, "replica.test", OWN(REPLICA_TEST),
-     .at_node = true, .takes_over = true},
+     .at_node = true, .takes_over = true, .remarks_tell_outcome = true},
     {"replica", "show", command_show_listed_item, "replica.list", SHOWS("a guest's replicas")},
     {"event", "ls", command_list, "event.list", "events", event_columns},
     {"event", "watch", command_events, "watch.open", NULL, event_columns, .without = "*",
@@ -484,22 +487,11 @@ CommandColumn *command_columns_for_rpc_result(const WireMethod *method, const ch
     return (gpointer)g_array_free(columns, FALSE);
 }
 
-/* A command that has a --plan of its own keeps it. */
-static bool has_plan_of_effects(const Command *command, const WireParameter *parameters)
-{
-    if (!effects_are_known(command->method) || wire_parameters_find(parameters, "plan"))
-        return false;
-
-    return command->run == command_run_method || command->run == command_guest_set ||
-           command->run == command_storage_set;
-}
-
 static void add_cli_command_to_table(GArray *table, Command command)
 {
     static const WireParameter yes[] = {CONFIRM(OWN_ROW){.name = NULL}};
     static const WireParameter groups[] = {GROUPS(OWN_ROW){.name = NULL}};
     static const WireParameter node[] = {AT_NODE(OWN_ROW){.name = NULL}};
-    static const WireParameter plan[] = {EFFECTS_PLAN(OWN_ROW){.name = NULL}};
 
     const WireMethod *method = command_find_rpc_method(&command);
     GArray *all = g_array_sized_new(TRUE, FALSE, sizeof(WireParameter), 1);
@@ -517,8 +509,8 @@ static void add_cli_command_to_table(GArray *table, Command command)
         !wire_parameter_find(method, "confirm"))
         command.loses = method->loses;
     append_parameters_except(all, command.confirms || command.loses ? yes : NULL, NULL);
-    command.plans_effects = has_plan_of_effects(&command, (gpointer)all->data);
-    append_parameters_except(all, command.plans_effects ? plan : NULL, NULL);
+    command.plan = plan_choose_kind(&command, (gpointer)all->data);
+    plan_add_option(command.plan, all);
     command.parameters = (gpointer)g_array_free(all, FALSE);
     if (method && !command.columns)
         command.columns = command_columns_for_rpc_result(method, command.key);

@@ -16,6 +16,16 @@ typedef struct {
         *since; /* the release that added it to a released table, or NULL; see output.h */
 } CommandColumn;
 
+/* What --plan does; see plan.h. */
+typedef enum {
+    PLAN_NONE,
+    PLAN_OWN,            /* the command or its method has the parameter `plan` */
+    PLAN_PREVIEW,        /* sets the method's parameter `preview` */
+    PLAN_VERB,           /* runs `plan_verb` instead */
+    PLAN_UNTIL_QUESTION, /* ends the command where it would ask whether to go on */
+    PLAN_EFFECTS,        /* shows the effects on guests: see guest/effects.h */
+} CommandPlan;
+
 typedef struct {
     const char *noun;
     const char *verb; /* NULL if the noun alone is the command */
@@ -36,7 +46,9 @@ typedef struct {
     bool several;                 /* accepts several guests, tags and pools */
     const char *needless;         /* skip a tag's or pool's guests that are in this state */
     const char *creates;          /* name of the result member or parameter with the new id */
-    const char *loses; /* data-loss warning to confirm; default: the method's warning */
+    const char *loses;         /* data-loss warning to confirm; default: the method's warning */
+    const char *plan_verb;     /* another verb of the noun, which is this one's dry run */
+    bool remarks_tell_outcome; /* its task's remarks already say that it succeeded */
     /* Filled in by command_table(): */
     const WireParameter *parameters; /* all of the command's parameters; never NULL */
     bool at_node;                    /* the parameter `node` selects the node to call */

@@ -222,32 +222,74 @@ const char *command_get_error_text_of_task(const json_t *task)
 
 /* ---- changes ---- */
 
-/* Prints every path that will be deleted with the guest, before the user is asked to confirm by
- * typing its name. Fails if the deletion would be refused anyway. */
-static gboolean print_removal_plan(const CommandContext *cmd, GError **error)
+static json_t *plan_removal(const CommandContext *cmd, GError **error)
 {
-    json_t *params = command_params_for_method(cmd, wire_method_find("guest.removal"));
-    g_autoptr(json_t) plan = client_call(cmd->client, command_find_connection(cmd, error),
-                                         "guest.removal", params, REMOVAL_DEADLINE, error);
-    if (!plan)
-        return FALSE;
+    Connection *connection = command_find_connection(cmd, error);
+    if (!connection)
+        return NULL;
 
+    json_t *params = command_params_for_method(cmd, wire_method_find("guest.removal"));
+    return client_call(cmd->client, connection, "guest.removal", params, REMOVAL_DEADLINE,
+                       error);
+}
+
+/* Returns a line for every path that goes or stays with the guest, and for each job that names
+ * it. */
+static json_t *describe_removal(const CommandContext *cmd, const json_t *plan)
+{
+    json_t *lines = json_array();
     const GuestRemovalResult removal = guest_removal_result(plan);
     WIRE_EACH (removal_file_item, entry, removal.files) {
         gint64 bytes = WIRE_OR(entry, bytes, -1);
         g_autofree char *size =
             bytes < 0 ? g_strdup("with its contents")
                       : g_format_size_full((guint64)bytes, G_FORMAT_SIZE_IEC_UNITS);
-        command_print_notice("goes: %s (%s)", WIRE_OR(entry, path, "?"),
-                             WIRE_OR(entry, why, size));
+        wire_array_add_printf(lines, "goes: %s (%s)", WIRE_OR(entry, path, "?"),
+                              WIRE_OR(entry, why, size));
     }
-    command_print_task_result_notes(plan);
+
+    WIRE_EACH (removal_file_item, entry, result_notes(plan).kept)
+        wire_array_add_printf(lines, "not deleted: %s (%s)", WIRE_OR(entry, path, "?"),
+                              WIRE_OR(entry, why, "it is needed"));
+    STRINGS_EACH (remark, result_notes(plan).remarks)
+        wire_array_add(lines, remark);
 
     const bool unschedules = guest_delete_params(cmd->params).unschedule;
     WIRE_EACH (guest_reference_item, reference, removal.references)
-        command_print_notice("%s: %s", unschedules ? "ends" : "stays without --unschedule",
-                             reference.text);
+        wire_array_add_printf(lines, "%s: %s",
+                              unschedules ? "ends" : "stays without --unschedule",
+                              reference.text);
+    return lines;
+}
+
+/* Comes before the user is asked to confirm by typing the guest's name. Fails if the deletion
+ * would be refused anyway. */
+static gboolean print_removal_plan(const CommandContext *cmd, GError **error)
+{
+    g_autoptr(json_t) plan = plan_removal(cmd, error);
+    if (!plan)
+        return FALSE;
+
+    g_autoptr(json_t) lines = describe_removal(cmd, plan);
+    print_notices(wire_strings_from_json(lines), "", "");
     return TRUE;
+}
+
+gboolean command_guest_removal(const CommandContext *cmd, GError **error)
+{
+    if (!command_is_human_output(cmd) || !isatty(STDOUT_FILENO) || output_is_wide())
+        return command_show(cmd, error);
+
+    g_autoptr(json_t) plan = plan_removal(cmd, error);
+    if (!plan)
+        return FALSE;
+
+    g_autoptr(json_t) lines = describe_removal(cmd, plan);
+    (void)command_print_line(cmd, "goes: the definition of %s",
+                             guest_delete_params(cmd->params).guest);
+    STRINGS_EACH (line, wire_strings_from_json(lines))
+        (void)command_print_line(cmd, "%s", line);
+    return command_print_line(cmd, "This is the plan: nothing was changed.");
 }
 
 gboolean command_confirm_by_typing_name(const CommandContext *cmd, GError **error)
@@ -285,8 +327,10 @@ gboolean command_await_and_print_result(const CommandContext *cmd, Connection *c
     command_print_reply_warnings(answer);
 
     gboolean done = ok && (waits || !task);
+    const gboolean is_told = cmd->command->remarks_tell_outcome &&
+                             result_notes(task_result_of(ended)).remarks.count > 0;
     /* Print the outcome only on a terminal: scripts use the exit status instead. */
-    if (done && command_is_human_output(cmd) && isatty(STDERR_FILENO)) {
+    if (done && !is_told && command_is_human_output(cmd) && isatty(STDERR_FILENO)) {
         g_autofree char *own = task_text_format_outcome(
             &(TaskTextFacts){cmd->method->name, NULL, cmd->params, answer});
         const TaskItem item = task_item(ended);

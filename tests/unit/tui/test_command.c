@@ -1,5 +1,6 @@
 /* The command line without a node: words to parameters, help, tables, YAML. */
 #include "backend/base/error.h"
+#include "backend/base/text.h"
 #include "backend/wire/message.h"
 #include "tui/app/action/background.h"
 #include "tui/command/arguments.h"
@@ -10,6 +11,7 @@
 #include "tui/command/guest/picture.h"
 #include "tui/command/help.h"
 #include "tui/command/output.h"
+#include "tui/command/plan.h"
 #include "tui/command/spelling.h"
 #include "tui/command/table.h"
 #include "tui/model/parameter.h"
@@ -228,6 +230,100 @@ static void test_help(void)
     g_assert_null(strstr(set, "default: 2G"));
 }
 
+/* Returns the verbs that a noun's help lists, as an array. */
+static json_t *list_verbs_in_help(const char *text)
+{
+    json_t *verbs = json_array();
+    SPLIT_EACH (line, strstr(text, "VERB [ARGUMENTS]"), "\n")
+        if (g_regex_match_simple("^  [a-z]", line, 0, 0))
+            json_array_append_new(verbs, json_stringn(line + 2, strcspn(line + 2, " ")));
+    return verbs;
+}
+
+static void test_every_verb_is_shown_once(void)
+{
+    enum { UNGROUPED_MAX = 6 };
+    for (const Command *c = command_table(); c->noun; c++) {
+        if (!c->verb)
+            continue;
+
+        const Command *alone = command_find(c->noun, NULL);
+        g_autofree char *text = alone ? help_for_command(alone) : help_for_noun(c->noun);
+        g_autoptr(json_t) verbs = list_verbs_in_help(text);
+        guint shown = 0;
+        STRINGS_EACH (verb, wire_strings_from_json(verbs))
+            shown += command_find_command_or_alias(c->noun, verb) == c &&
+                     command_verbs_are_synonyms(verb, c->verb);
+
+        if (shown != 1)
+            g_test_fail_printf("%s %s is shown %u times: see tui/command/table_groups.inc",
+                               c->noun, c->verb, shown);
+        if (json_array_size(verbs) > UNGROUPED_MAX && !command_get_group(c->noun, 0))
+            g_test_fail_printf("%s needs groups in tui/command/table_groups.inc", c->noun);
+    }
+}
+
+static void test_groups(void)
+{
+    for (const Command *c = command_table(); c->noun && !c->type; c++) {
+        const CommandGroup *group;
+        for (guint i = 0; (group = command_get_group(c->noun, i)); i++) {
+            SPLIT_EACH (verb, group->verbs, " ")
+                g_assert_nonnull(command_find_command_or_alias(c->noun, verb));
+            if (g_str_equal(group->heading, COMMAND_PLUMBING))
+                g_assert_null(command_get_group(c->noun, i + 1));
+        }
+    }
+
+    g_autofree char *backup = help_for_noun("backup");
+    g_assert_nonnull(strstr(backup, "\n  job-run "));
+    g_assert_nonnull(strstr(backup, "\n  job-rm "));
+}
+
+static void test_help_uses_words(void)
+{
+    for (const Command *c = command_table(); c->noun; c++) {
+        g_autofree char *text = help_for_command(c);
+        if (g_regex_match_simple("--[a-z-]+ (AS|AT|BY|TO|OF|FROM|ONLY|WHAT|S)\\b", text, 0, 0))
+            g_test_fail_printf("%s %s has a placeholder that says nothing", c->noun, c->verb);
+
+        /* The arguments of these are methods. */
+        if (text_is_any(c->noun, "api", "schedule"))
+            continue;
+        for (const WireMethod *method = wire_method_get_all(); method->name; method++)
+            if (strchr(method->name, '.') && strstr(text, method->name))
+                g_test_fail_printf("%s %s names the method %s", c->noun, c->verb, method->name);
+    }
+}
+
+static gboolean has_dry_run(const Command *command)
+{
+    const WireMethod *method = command_find_rpc_method(command);
+    if (command->confirms && command->attended)
+        return TRUE;
+    if (!method)
+        return FALSE;
+
+    g_autofree char *planner = g_strconcat(method->name, "_plan", NULL);
+    return wire_parameter_find(method, "plan") || wire_parameter_find(method, "preview") ||
+           (wire_method_find(planner) && command->parameters[1].name);
+}
+
+static void test_every_dry_run_is_plan(void)
+{
+    for (const Command *c = command_table(); c->noun; c++) {
+        const WireParameter *plan = plan_find_option(c, "plan");
+        if (has_dry_run(c) && !plan)
+            g_test_fail_printf("%s %s has no --plan", c->noun, c->verb);
+
+        g_assert_true(!plan == !wire_parameters_find(c->parameters, "plan"));
+        g_assert_true(plan == plan_find_option(c, "preview"));
+        g_assert_true(plan == plan_find_option(c, "dry_run"));
+        if (c->plan_verb)
+            g_assert_nonnull(command_find(c->noun, c->plan_verb));
+    }
+}
+
 /* "the command: its parameters its guests", or why the line is refused. */
 static char *understand(const char *line)
 {
@@ -345,6 +441,12 @@ static void test_lines(void)
         {"guest migrate box",
          "NODE is missing (the target node): gantry guest migrate GUEST... NODE"},
         {"backup prune --keep-last 2 --dry-run", "backup prune: {'last':2,'preview':true}"},
+        {"backup prune --last 2 --plan", "backup prune: {'last':2,'preview':true}"},
+        {"backup adopt 5f0c9a2e7b31d648 --plan",
+         "backup adopt: {'cluster':'5f0c9a2e7b31d648','preview':true}"},
+        {"node drain n2 --dry-run", "node drain: {'node':'n2','plan':true}"},
+        {"guest start a --dry-run",
+         "guest start has no option --dry-run; see gantry guest start --help"},
         {"backup all --exclude 102", "backup all: {'except':['102']}"},
         {"disk show sdb n2", "unexpected argument 'n2': gantry disk show DISK [--node NODE]"},
         {"node password n2", "unexpected argument 'n2': gantry node password [--node NODE]"},
@@ -678,6 +780,10 @@ int main(int argc, char **argv)
     g_test_add_func("/command/arguments/global", test_global_options);
     g_test_add_func("/command/table", test_table);
     g_test_add_func("/command/help", test_help);
+    g_test_add_func("/command/help/verbs", test_every_verb_is_shown_once);
+    g_test_add_func("/command/help/groups", test_groups);
+    g_test_add_func("/command/help/words", test_help_uses_words);
+    g_test_add_func("/command/plan", test_every_dry_run_is_plan);
     g_test_add_func("/command/examples", test_examples);
     g_test_add_func("/command/common-verbs", test_common_verbs);
     g_test_add_func("/command/lines", test_lines);

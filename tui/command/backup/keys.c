@@ -1,7 +1,6 @@
 #include "tui/command/backup/keys.h"
 
 #include "backend/wire/params/backup.h"
-#include "tui/command/extra_parameters.h"
 #include "tui/command/warning.h"
 
 static json_t *preview_removal(const CommandContext *cmd, GError **error)
@@ -48,7 +47,7 @@ static gboolean confirm_removal(const CommandContext *cmd, GError **error)
 
 gboolean command_backup_key_remove(const CommandContext *cmd, GError **error)
 {
-    if (backup_key_remove_params(cmd->params).preview || plan_arguments(cmd->params).plan)
+    if (backup_key_remove_params(cmd->params).preview)
         return print_preview(cmd, error);
 
     if (command_should_confirm(cmd) && !confirm_removal(cmd, error))

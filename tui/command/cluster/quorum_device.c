@@ -252,6 +252,8 @@ static gboolean remove_device(Device *device, GError **error)
     const char *present = quorum_device_status(device->status.device).host;
     if (*present && !confirm_removal(device, present, error))
         return FALSE;
+    if (plan_is_wanted(device->cmd, PLAN_UNTIL_QUESTION))
+        return plan_stop_command(error); /* without a device there was no question */
 
     const ClusterDeviceRemoveParams params = {.confirm = *present ? present : device->host};
     return command_run_task(device->cmd, device->member, "cluster.device_remove",

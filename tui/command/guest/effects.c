@@ -3,6 +3,7 @@
 #include "backend/wire/task.h"
 #include "backend/wire/values/effects.h"
 #include "tui/command/extra_parameters.h"
+#include "tui/command/plan.h"
 #include "tui/command/warning.h"
 #include "tui/prompt/ask.h"
 
@@ -59,7 +60,7 @@ void command_warn_of_effects(const CommandContext *cmd, Connection *connection,
 
 gboolean command_wants_effects_plan(const CommandContext *cmd)
 {
-    return cmd->command && cmd->command->plans_effects && plan_arguments(cmd->params).plan;
+    return plan_is_wanted(cmd, PLAN_EFFECTS);
 }
 
 static gboolean add_to_plan(const CommandContext *cmd, Connection *connection,

@@ -5,6 +5,7 @@
 #include "tui/command/extra_parameters.h"
 #include "tui/command/guest/effects.h"
 #include "tui/command/guest/names.h"
+#include "tui/command/plan.h"
 #include "tui/command/spelling.h"
 
 #include <string.h>
@@ -291,7 +292,7 @@ static void run_per_guest_sequentially(const CommandContext *cmd, const GArray *
         if (cmd->command->run != command_run_method && command_is_human_output(cmd))
             command_print_line(cmd, "%s%s %s:", i ? "\n" : "", guest->id, guest->name);
 
-        cmd->command->run(&one, &failure);
+        (void)plan_run_command(&one, &failure);
         going = report_error_and_check_cancel(cmd, guests, i, i + 1, failure);
         json_decref(one.params);
     }
@@ -347,7 +348,7 @@ gboolean guests_run_command_on_each(const CommandContext *cmd, GError **error)
         CommandContext one =
             copy_command_context_for_guest(cmd, &g_array_index(guests, SelectedGuest, 0));
         g_autoptr(json_t) params = one.params;
-        return cmd->command->run(&one, error);
+        return plan_run_command(&one, error);
     }
 
     g_autoptr(json_t) results = json_array();

@@ -537,10 +537,12 @@ static json_t *import_file(const CommandContext *cmd, const char *path,
 }
 
 /* Validates all files before the first is imported. With --partial, removes the files of
- * unknown guests from paths, since guests are often imported one by one. */
+ * unknown guests from paths, since guests are often imported one by one. Appends each file's
+ * reply to answers, which may be NULL. */
 static gboolean validate_firewall_files(const CommandContext *cmd, GPtrArray *paths,
-                                        GError **error)
+                                        json_t *answers, GError **error)
 {
+    const gboolean only_plan = firewall_arguments(cmd->params).plan;
     FirewallImportParams params = firewall_import_params(cmd->params);
     g_autofree char *cluster = firewall_file_kind(paths->pdata[0]) == OF_CLUSTER
                                    ? text_file_read(paths->pdata[0], FILE_MAX, NULL)
@@ -554,8 +556,12 @@ static gboolean validate_firewall_files(const CommandContext *cmd, GPtrArray *pa
         g_autoptr(json_t) answer =
             import_file(cmd, paths->pdata[i], params, &connection, &failure);
         /* Go on if an older agent does not support the check. */
-        if (answer || wire_error_is_unknown_parameter(failure, "check"))
+        if (!answer && !only_plan && wire_error_is_unknown_parameter(failure, "check"))
             continue;
+        if (answer) {
+            json_array_append(answers, answer);
+            continue;
+        }
 
         gboolean is_absent = firewall_file_kind(paths->pdata[i]) == OF_GUEST &&
                              wire_error_code(failure) == WIRE_ERROR_NOT_FOUND;
@@ -576,6 +582,21 @@ static gboolean validate_firewall_files(const CommandContext *cmd, GPtrArray *pa
     return TRUE;
 }
 
+static gboolean plan_import(const CommandContext *cmd, GPtrArray *paths, GError **error)
+{
+    g_autoptr(json_t) answers = json_array();
+    if (!validate_firewall_files(cmd, paths, answers, error))
+        return FALSE;
+    if (!command_is_human_output(cmd))
+        return command_print_result(cmd, answers);
+
+    PTR_EACH (const char, path, paths)
+        (void)command_print_line(cmd, "%s would get the rules of %s",
+                                 changed_of(json_array_get(answers, EACH_INDEX(path))).target,
+                                 path);
+    return command_print_line(cmd, "This is the plan: nothing was changed.");
+}
+
 /* The cluster and node files are confirmed as one change: each may depend on the others. */
 gboolean command_firewall_import(const CommandContext *cmd, GError **error)
 {
@@ -587,7 +608,9 @@ gboolean command_firewall_import(const CommandContext *cmd, GError **error)
     if (!paths->len || (arguments.target && paths->len > 1))
         return wire_fail(error, WIRE_ERROR_PARAMS,
                          paths->len ? "--target is for a single file" : "there is no .fw file");
-    if (paths->len > 1 && !validate_firewall_files(cmd, paths, error))
+    if (arguments.plan)
+        return plan_import(cmd, paths, error);
+    if (paths->len > 1 && !validate_firewall_files(cmd, paths, NULL, error))
         return FALSE;
 
     for (guint i = 0; i < paths->len; i++) {

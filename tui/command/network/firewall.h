@@ -12,6 +12,7 @@
     X(STRINGS, files, true, 1, 4096, \
       .help = "cluster.fw, host.fw or VMID.fw, or directories with such files") \
     X(STRING, target, false, 1, 140, .help = "the target of a single file's rules; default: from the file name") \
+    X(BOOLEAN, plan, .help = "only check the files, and show whose rules they would replace") \
     FIREWALL_TRIAL(X)
 WIRE_STRUCT(FirewallArguments, firewall_arguments, FIREWALL_FILES)
 

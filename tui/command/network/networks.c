@@ -5,6 +5,7 @@
 #include "backend/wire/params/results.h"
 #include "tui/command/context.h"
 #include "tui/command/extra_parameters.h"
+#include "tui/command/plan.h"
 #include "tui/command/steps.h"
 #include "tui/command/warning.h"
 
@@ -228,6 +229,9 @@ gboolean command_network_change(const CommandContext *cmd, GError **error)
     g_autoptr(json_t) plan = request_plan(cmd, connection, error);
     if (!plan)
         return FALSE;
+
+    if (plan_is_wanted(cmd, PLAN_UNTIL_QUESTION) && !command_is_human_output(cmd))
+        return command_print_result(cmd, plan);
 
     print_network_change_plan(cmd, connection, plan);
     if (!command_ask_to_continue(cmd, "changed", error))
