@@ -177,6 +177,7 @@ def two_nodes(lab):
 def damaged_medium(lab):
     disk = installed(lab)
     before = last_write(lab, disk)
+    holds("a repair has a plan", "This is the plan", repair(lab, "system", "--plan", "--yes").stdout)
     lab.run("tee", "/run/live/medium/live/vmlinuz", input="kernal\n")
     for words in ("run", disk), ("repair", "system"):
         holds(f"installer {words[0]} names the cause", "write the stick again",

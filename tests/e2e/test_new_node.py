@@ -172,6 +172,7 @@ def invitation(lab):
                         text=True)
     code = next(line.split()[1] for line in waiting.stdout if line.split()[:1] == ["Code"])
     refuses("a code that is too short is refused at home", "this has 19", enter("node2", code[:-1], "--yes"))
+    holds("a plan leaves the code unused", "This is the plan", enter("node2", code, "--plan", "--yes").stdout)
     lab.run("gantry", "node", "rename", "node1", node="node3")
     until(lambda: '"node1"' in gantry(lab, "node3", "-o", "json", "whoami").stdout, "its agent has the name")
     refuses("a machine with a member's name is refused", "has a node of that name", enter("node3", code, "--yes"))

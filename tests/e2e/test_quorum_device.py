@@ -40,6 +40,8 @@ def refusals(lab, one):
     asked = gantry(lab, "-H", "node1", "cluster", "device", "add", HOST)
     check("without a terminal the plan is shown and nothing done",
           asked.returncode != 0 and "one half keeps quorum" in asked.stdout and "--yes" in asked.stderr, asked)
+    holds("nor with --plan", "This is the plan",
+          gantry(lab, "-H", "node1", "cluster", "device", "add", HOST, "--plan", "--yes").stdout)
     same("nothing was", None, device(one))
     refused("there is none to remove", "state", "no quorum device", one.rpc, "cluster.device_remove", confirm="x")
     viewer = lab.rpc(user="viewer")
