@@ -20,6 +20,7 @@ def prepare(lab):
 def from_thin_pool(lab, rpc):
     """The volume has the same path in both groups, but not the same format."""
     lab.sh("modprobe dm-thin-pool && lvcreate -q --size 24M --poolmetadataspare n --thinpool pool big")
+    rpc["node1"].call("storage.add", storage="big", kind="lvm", group="big", format="qcow2", nodes=["node2"])
     rpc["node1"].call("storage.add", storage="thin", kind="lvmthin", group="big", pool="pool", nodes=["node1"])
     vm = Guest.vm(lab, rpc, "web", "thin", 8 * MIB)
     vm.retries = 4
