@@ -165,9 +165,9 @@ static void warn_of_gaps(const json_t *result, const char *node)
                                   node);
 }
 
-/* Says that a node has no rows, if that is known. */
-static void print_list_notices(const CommandContext *cmd, const json_t *result,
-                               const char *node)
+/* Notes that a node has no rows, if that is known. */
+static void note_empty_list(const CommandContext *cmd, const json_t *result, const char *node,
+                            json_t *notices)
 {
     json_t *rows = json_object_get(result, cmd->command->key);
     /* backup_list_result() also reads volume lists, which have the same members. */
@@ -181,9 +181,8 @@ static void print_list_notices(const CommandContext *cmd, const json_t *result,
 
     if (!json_array_size(rows) && !json_object_size(list.silent) &&
         command_is_human_output(cmd))
-        command_print_notice("%s has no %s%s%s%s", node, filter, cmd->command->key,
-                             *hint ? "; " : "", hint);
-    warn_of_gaps(result, node);
+        wire_array_add_printf(notices, "%s has no %s%s%s%s", node, filter, cmd->command->key,
+                              *hint ? "; " : "", hint);
 }
 
 /* Queries every node, reporting failures and continuing. Some nodes may lack a storage. */
@@ -193,7 +192,7 @@ json_t *command_query_all_nodes(const CommandContext *cmd)
                           cmd->command->run == command_pool_list;
     gboolean answered = FALSE;
     json_t *all = json_array();
-    g_autoptr(json_t) seen = json_object();
+    g_autoptr(json_t) seen = json_object(), empty = json_array();
     g_autoptr(GPtrArray) lacking = g_ptr_array_new_with_free_func((GDestroyNotify)g_error_free);
     for (guint i = 0; i < client_node_count(cmd->client); i++) {
         const ClientNode *node = client_node_at(cmd->client, i);
@@ -214,13 +213,21 @@ json_t *command_query_all_nodes(const CommandContext *cmd)
         else
             json_array_append(all, result);
 
-        if (result && cmd->command->run == command_list_from_all_members)
-            print_list_notices(cmd, result, connection_name(node->connection));
+        if (result && cmd->command->run == command_list_from_all_members) {
+            note_empty_list(cmd, result, connection_name(node->connection), empty);
+            warn_of_gaps(result, connection_name(node->connection));
+        }
         JSON_EACH (warning, cmd->command->key ? result_notes(result).warnings.items : NULL)
             if (json_is_string(warning))
                 command_print_notice("warning: %s", json_string_value(warning));
         answered |= result != NULL;
     }
+
+    /* Above another node's rows, these would read like faults. */
+    if (json_array_size(all) == 0)
+        STRINGS_EACH (notice, wire_strings_from_json(empty))
+            command_print_notice("%s", notice);
+
     for (guint i = 0; !answered && i < lacking->len; i++)
         *cmd->status = command_report_error(lacking->pdata[i]);
     return all;

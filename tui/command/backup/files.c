@@ -21,8 +21,47 @@ static void print_warnings(const json_t *result)
                              json_is_string(warning) ? json_string_value(warning) : "?");
 }
 
+/* Returns the first node that lists the backup, or NULL. */
+static Connection *find_node_with_backup(const CommandContext *cmd)
+{
+    if (!client_connect_other_nodes(cmd->client, NULL))
+        return NULL;
+
+    const BackupFilesParams params = backup_files_params(cmd->params);
+    const BackupListParams query = {.storage = params.storage};
+    for (guint i = 0; i < client_node_count(cmd->client); i++) {
+        g_autoptr(json_t) list =
+            command_call_node(cmd, i, "backup.list", backup_list_params_json(&query), NULL);
+        if (wire_array_find(json_object_get(list, "backups"), "id", params.backup))
+            return client_node_at(cmd->client, i)->connection;
+    }
+    return NULL;
+}
+
+/* 'backup ls' lists the backups of all nodes, so one may be on another node's own storage. */
+static gboolean run_at_backup(const CommandContext *cmd, CommandFunction *run, GError **error)
+{
+    CommandContext there = *cmd;
+    there.connection = command_find_connection(cmd, error);
+    if (!there.connection)
+        return FALSE;
+
+    g_autoptr(GError) failure = NULL;
+    if (run(&there, &failure))
+        return TRUE;
+    if (wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
+        return wire_pass(error, &failure);
+
+    Connection *owner = find_node_with_backup(cmd);
+    if (!owner || owner == there.connection)
+        return wire_pass(error, &failure);
+
+    there.connection = owner;
+    return run(&there, error);
+}
+
 /* A large directory is fetched in pages. */
-gboolean command_backup_files(const CommandContext *cmd, GError **error)
+static gboolean list_files(const CommandContext *cmd, GError **error)
 {
     BackupFilesParams params = backup_files_params(cmd->params);
     Connection *connection = command_find_connection(cmd, error);
@@ -52,6 +91,11 @@ gboolean command_backup_files(const CommandContext *cmd, GError **error)
         print_warnings(page);
         return command_print_result(cmd, rows);
     }
+}
+
+gboolean command_backup_files(const CommandContext *cmd, GError **error)
+{
+    return run_at_backup(cmd, list_files, error);
 }
 
 /* ---- get: the stream format is described in agent/backup/files.h ---- */
@@ -165,7 +209,7 @@ static gboolean save_file(const CommandContext *cmd, const char *to, GError **er
     return TRUE;
 }
 
-gboolean command_backup_download_file(const CommandContext *cmd, GError **error)
+static gboolean download_file(const CommandContext *cmd, GError **error)
 {
     const char *to = download_arguments(cmd->params).to;
     if (to)
@@ -182,4 +226,9 @@ gboolean command_backup_download_file(const CommandContext *cmd, GError **error)
     (void)g_string_replace(shown, "\r\n", "\n", 0);
     g_autofree char *text = wire_text_sanitize(shown->str, (gssize)shown->len, TRUE);
     return command_print_text(cmd, text);
+}
+
+gboolean command_backup_download_file(const CommandContext *cmd, GError **error)
+{
+    return run_at_backup(cmd, download_file, error);
 }
