@@ -8,6 +8,7 @@
 #include "agent/backup/prune.h"
 #include "agent/backup/selection.h"
 #include "agent/backup/storage.h"
+#include "agent/cluster/cluster.h"
 #include "agent/core/inventory.h"
 #include "agent/guest/inventory/guests.h"
 #include "agent/guest/inventory/pools.h"
@@ -228,13 +229,46 @@ static json_t *find_storage_warning(const Agent *agent, const char *name)
     return json_sprintf("job %s will fail: %s", name, obstacle);
 }
 
+/* Returns a new string if the job would keep backups with the nodes that they protect, although
+ * nobody has chosen that; or NULL. */
+static json_t *describe_local_default(const Request *request)
+{
+    const Agent *agent = request->agent;
+    if (!cluster_manager_corosync_conf(agent->cluster))
+        return NULL;
+    if (backup_all_params(request->params).storage)
+        return NULL;
+
+    g_autoptr(json_t) own = storage_catalog_read_for_this_node(agent);
+    const char *name = backup_storage_choose(own, NULL, NULL);
+    if (!name)
+        return NULL;
+
+    StorageConfig storage;
+    const StorageDriver *driver = storage_config_find_even_if_down(own, name, &storage, NULL);
+    if (!driver || storage_config_is_shared(driver, &storage))
+        return NULL;
+
+    return json_sprintf(
+        "The backups go to storage %s, which is not shared, so they are lost with their "
+        "node. To change that: gantry backup job-set %s --storage STORAGE",
+        name, request->object);
+}
+
 /* Only warns: the storages and the default among them may change before the job runs. */
 static void on_job_stored(guint64 revision, const GError *error, gpointer user)
 {
     Request *request = user;
     json_t *warning = error ? NULL : find_storage_warning(request->agent, request->object);
+    const gboolean is_new = request->row->build == build_backup_job_add_transaction;
+    json_t *remark = NULL;
+    if (is_new && !error && !warning)
+        remark = describe_local_default(request);
+
     if (warning)
         request_reply_with_result(request, json_pack("{s:[o]}", "warnings", warning));
+    else if (remark)
+        request_reply_with_result(request, json_pack("{s:[o]}", "remarks", remark));
     else
         request_answer_on_store_commit(revision, error, request);
 }
