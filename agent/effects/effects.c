@@ -8,6 +8,8 @@
 #include "agent/guest/inventory/guests.h"
 #include "agent/ha/manager/private.h"
 #include "agent/peer/session.h"
+#include "agent/rpc/handlers.h"
+#include "agent/schedule/schedules.h"
 #include "backend/wire/params/results.h"
 #include "backend/wire/values/effects.h"
 
@@ -265,7 +267,7 @@ static json_t *list_cases(const Agent *agent, const Prediction *prediction)
     return cases;
 }
 
-void effects_serve_change(Request *change)
+static void begin_survey(Request *change)
 {
     GError *error = NULL;
     Prediction *prediction = prediction_new(change, &error);
@@ -282,6 +284,15 @@ void effects_serve_change(Request *change)
                        .open = 1};
     visit_nodes(survey);
     finish_if_last(survey);
+}
+
+void effects_serve_change(Request *change)
+{
+    const HandlerRow *row = change->agent->routes->find(change->method->name);
+    if (row && row->handle == schedule_serve_change_request)
+        schedule_validate_change(change, begin_survey);
+    else
+        begin_survey(change);
 }
 
 #define EXAMINE_PARAMS(X) X(JSON, order) X(INTEGER, timeout)

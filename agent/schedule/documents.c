@@ -365,20 +365,33 @@ static void commit_schedule_change(Request *request)
     audit_and_commit_document_change(request, build_and_note_old_schedule, on_change_stored);
 }
 
-static void on_calendar_checked(gpointer result, const GError *error, gpointer request)
+typedef struct {
+    Request *request;
+    RequestHandler then;
+} CalendarCheck;
+
+static void on_calendar_checked(gpointer result, const GError *error, gpointer user)
 {
+    g_autofree CalendarCheck *check = user;
     if (result)
-        commit_schedule_change(request);
+        check->then(check->request);
     else
-        request_fail(request, g_error_copy(error));
+        request_fail(check->request, g_error_copy(error));
 }
 
-void schedule_serve_change_request(Request *request)
+static void check_calendar(Request *request, const char *when, RequestHandler then)
+{
+    CalendarCheck *check = g_new(CalendarCheck, 1);
+    *check = (CalendarCheck){request, then};
+    worker_submit_json_in_out(request->agent->workers, "calendar", DEADLINE,
+                              check_calendar_not_expired, json_string(when),
+                              on_calendar_checked, check);
+}
+
+void schedule_validate_change(Request *request, RequestHandler then)
 {
     const ScheduleSetParams params = schedule_set_params(request->params);
     GError *error = NULL;
-    request->object = g_strdup(params.name);
-
     if (params.ping && *params.ping && !notify_address_is_url(params.ping))
         request_refuse(
             request, WIRE_ERROR_PARAMS, "ping",
@@ -386,11 +399,15 @@ void schedule_serve_change_request(Request *request)
     else if (!notify_check_mailto(params.mailto.items, &error))
         request_fail(request, error);
     else if (params.when)
-        worker_submit_json_in_out(request->agent->workers, "calendar", DEADLINE,
-                                  check_calendar_not_expired, json_string(params.when),
-                                  on_calendar_checked, request);
+        check_calendar(request, params.when, then);
     else
-        commit_schedule_change(request);
+        then(request);
+}
+
+void schedule_serve_change_request(Request *request)
+{
+    request->object = g_strdup(schedule_set_params(request->params).name);
+    schedule_validate_change(request, commit_schedule_change);
 }
 
 /* ---- answers with lists of schedules ---- */
