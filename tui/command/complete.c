@@ -211,7 +211,9 @@ static const WireParameter *find_option(const Command *command, const char *word
 
 static void complete_command_args(const CommandOptions *options, GPtrArray *words)
 {
-    const Command *command = command_find_command_or_alias(words->pdata[0], words->pdata[1]);
+    const char *verb = words->len > 2 ? words->pdata[1] : NULL;
+    const Command *command = verb ? command_find_command_or_alias(words->pdata[0], verb)
+                                  : command_find(words->pdata[0], NULL);
     CompletionQuery query = {options, command, words->pdata[words->len - 1], .lead = ""};
     const WireParameter *option = NULL;
     guint count = 0; /* number of arguments before the word being completed */
@@ -286,11 +288,14 @@ int complete_command_line(char *const *words)
         g_ptr_array_remove_index(plain, 0);
     if (plain->len == 0)
         return 0;
-    if (plain->len == 1)
+    if (plain->len == 1) {
         complete_nouns(plain->pdata[0]);
-    else if (plain->len == 2)
+        return 0;
+    }
+
+    if (plain->len == 2)
         complete_verbs(plain->pdata[1], plain->pdata[0]);
-    else
+    if (plain->len > 2 || command_find(plain->pdata[0], NULL))
         complete_command_args(&options, plain);
     return 0;
 }

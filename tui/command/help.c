@@ -3,12 +3,14 @@
 #include "backend/base/each.h"
 #include "backend/base/text.h"
 #include "tui/command/arguments.h"
+#include "tui/command/output.h"
 #include "tui/command/spelling.h"
 #include "tui/screen/text.h"
 
 #include <string.h>
+#include <unistd.h>
 
-enum { WIDTH = 80, VERB_COLUMN = 20, OPTION_COLUMN = 26 };
+enum { WIDTH = 80, MIN_WIDTH = 40, VERB_COLUMN = 20, OPTION_COLUMN = 26 };
 
 #define OPTIONS "Options"
 #define COMMON  "Common options"
@@ -63,7 +65,8 @@ char *help_global_options_text(void)
 static void append_term_and_explanation(GString *text, const char *term, int column,
                                         const char *explanation)
 {
-    g_auto(GStrv) lines = text_wrap(explanation, WIDTH - column);
+    const int width = CLAMP(output_terminal_width(STDOUT_FILENO, WIDTH), MIN_WIDTH, WIDTH);
+    g_auto(GStrv) lines = text_wrap(explanation, width - column);
     int used = (int)strlen(term);
     g_string_append(text, term);
     if (used > 0 && used + 2 > column) {
