@@ -108,7 +108,8 @@ char *upgrade_format_summary(const json_t *object)
     if (count)
         g_string_append_printf(text, "%d update%s", count, count == 1 ? "" : "s");
     else if (!wire_get_boolean(object, "package_lists", TRUE))
-        g_string_append(text, "not checked yet, since apt has no package lists: add --refresh");
+        g_string_append(text, "not checked yet, since apt has no package lists: run 'gantry "
+                              "node updates --refresh'");
     else
         g_string_append(text, "no updates");
     if (security)
