@@ -77,6 +77,42 @@ def deletion(lab):
             assert terminal.ends() == 0 and "BYTES" not in terminal.screen(), terminal.screen()
     lib.succeeds("the guest is still there", run(lab, "guest show doomed"))
 
+    out(lab, "guest snapshot doomed early")
+    with proves("a rollback's plan asks nothing"), \
+            Terminal(command=[lib.LAB_COMMAND, "run", "node1", "bash", "--norc", "-i"], size=(160, 24)) as terminal:
+        terminal.go(["gantry guest rollback doomed early --plan", "Enter"], "Roll.*back", PLAN)
+    out(lab, "guest start doomed")
+    holds("a deletion's plan says that the guest runs", "must be stopped", run(lab, "guest rm doomed --plan").stderr)
+    out(lab, "guest stop doomed")
+
+
+def jobs(lab):
+    lib.fails("a job's plan refuses a bad time", run(lab, "backup job-add late 25:99 --plan"), 2)
+    holds("a new job says that its storage is not shared", "storage local, which is not shared",
+          run(lab, "backup job-add late yearly").stderr)
+    out(lab, "backup job-rm late")
+
+
+def distant_backup(lab):
+    media(lab, "node2")
+    container(lab, "far", "--bridge none --node node2")
+    backup = out(lab, "backup run far")
+    listed = run(lab, "backup ls --of far")
+    same("a node without backups is not named above another's", (True, ""), (backup in listed.stdout, listed.stderr))
+    holds("files are listed from the node that has the backup", "passwd", out(lab, f"backup files {backup} /etc"))
+    holds("and fetched", "root:", out(lab, f"backup get {backup} /etc/passwd"))
+    lib.fails("a file that it lacks is not found", run(lab, f"backup get {backup} /etc/absent"), 5)
+
+
+def help_and_completion(lab):
+    same("a command without a verb completes its options", ["--plan"],
+         lab.run("gantry", "__complete", "undo", "--pl").split())
+    with proves("help fits a narrow terminal"), Terminal("help", "pool", size=(50, 60)) as terminal:
+        terminal.shows("usage")
+        assert terminal.ends() == 0
+        lines = terminal.tmux("capture-pane", "-pJ", "-t", "a").splitlines()
+        assert max(len(line.rstrip()) for line in lines) <= 50, lines
+
 
 def questions(lab):
     def state():
@@ -192,4 +228,5 @@ def near_misses(lab):
 
 
 lib.run_cases([previews, deletion, questions, firewall_files, local_disks, token_users, without_pct, outcomes,
-               narrow_tables, near_misses, joining], nodes=3, prepare=prepare)
+               narrow_tables, near_misses, jobs, distant_backup, help_and_completion, joining],
+              nodes=3, prepare=prepare)

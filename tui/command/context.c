@@ -135,7 +135,8 @@ gboolean command_should_confirm(const CommandContext *cmd)
 gboolean command_confirm_data_loss(const CommandContext *cmd, const char *subject,
                                    GError **error)
 {
-    if (!cmd->command->loses || !command_should_confirm(cmd) || command_wants_effects_plan(cmd))
+    if (!cmd->command->loses || !command_should_confirm(cmd) ||
+        plan_arguments(cmd->params).plan)
         return TRUE;
 
     g_autofree char *name = command_name(cmd->command);

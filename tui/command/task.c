@@ -275,8 +275,21 @@ static gboolean print_removal_plan(const CommandContext *cmd, GError **error)
     return TRUE;
 }
 
+static void warn_if_guest_runs(const CommandContext *cmd)
+{
+    const GuestShowParams params = {.guest = guest_delete_params(cmd->params).guest};
+    g_autoptr(json_t) shown =
+        command_send_rpc(cmd, command_find_connection(cmd, NULL), "guest.show",
+                         guest_show_params_json(&params), NULL);
+    if (text_is_any(cluster_guest_item(shown).state, "running", "paused"))
+        command_print_warning("%s is running, and must be stopped before it is deleted",
+                              params.guest);
+}
+
 gboolean command_guest_removal(const CommandContext *cmd, GError **error)
 {
+    if (plan_arguments(cmd->params).plan)
+        warn_if_guest_runs(cmd);
     if (!command_is_human_output(cmd) || !isatty(STDOUT_FILENO) || output_is_wide())
         return command_show(cmd, error);
 
@@ -384,6 +397,16 @@ static void print_restore_summary(const CommandContext *cmd, const json_t *plan)
                                  params.name ? params.name : "");
 }
 
+static void print_plan_title(const CommandContext *cmd)
+{
+    if (!isatty(STDOUT_FILENO))
+        return;
+
+    g_autofree char *title =
+        task_text_format_title(&(TaskTextFacts){cmd->method->name, .params = cmd->params});
+    (void)command_print_line(cmd, "%s.", title);
+}
+
 gboolean command_run_method_or_print_plan(const CommandContext *cmd, GError **error)
 {
     if (!plan_arguments(cmd->params).plan)
@@ -409,6 +432,8 @@ gboolean command_run_method_or_print_plan(const CommandContext *cmd, GError **er
 
     if (backup_restore_params(cmd->params).backup)
         print_restore_summary(cmd, plan);
+    else
+        print_plan_title(cmd);
     JSON_EACH (remark, result_notes(plan).remarks.items)
         (void)command_print_line(cmd, "%s", json_string_value(remark));
     JSON_EACH (name, json_object_get(plan, "discards"))
