@@ -59,20 +59,20 @@ static void queue_each_chunk_job_of_batch(ChunkWriter *packer, ChunkJob *pieces)
     }
 }
 
-/* Hashes a linked list of exactly SHA256_LANES chunks in parallel. */
+/* Hashes a linked list of exactly sha256_lanes() chunks in parallel. */
 static void hash_chunk_batch(const ChunkWriter *packer, ChunkJob *pieces)
 {
-    const guint8 *chunks[SHA256_LANES];
-    ChunkDigest digests[SHA256_LANES];
-    ChunkJob *piece = pieces;
-    for (size_t lane = 0; lane < SHA256_LANES; lane++, piece = piece->next)
-        chunks[lane] = piece->buffer;
+    const guint8 *chunks[SHA256_LANES_MAX];
+    ChunkDigest digests[SHA256_LANES_MAX];
+    size_t lane = 0;
+    for (const ChunkJob *piece = pieces; piece; piece = piece->next)
+        chunks[lane++] = piece->buffer;
 
     backup_key_hash_chunks_multibuffer(packer->session->key, chunks, pieces->length, digests);
 
-    piece = pieces;
-    for (size_t lane = 0; lane < SHA256_LANES; lane++, piece = piece->next) {
-        piece->digest = digests[lane];
+    lane = 0;
+    for (ChunkJob *piece = pieces; piece; piece = piece->next) {
+        piece->digest = digests[lane++];
         piece->has_digest = TRUE;
     }
 }
@@ -171,8 +171,8 @@ void chunk_writer_release_buffer(ChunkWriter *packer, guint8 *buffer)
     g_ptr_array_add(packer->idle, buffer);
 }
 
-/* Collects chunks of equal length until there are SHA256_LANES to hash in parallel. All chunks
- * of a disk but the last have the same length. */
+/* Collects chunks of equal length until there are sha256_lanes() to hash in parallel. All
+ * chunks of a disk but the last have the same length. */
 static void add_chunk_to_hash_batch(ChunkWriter *packer, ChunkJob *piece)
 {
     if (packer->batch && packer->batch->length != piece->length)
@@ -183,20 +183,20 @@ static void add_chunk_to_hash_batch(ChunkWriter *packer, ChunkJob *piece)
     size_t count = 0;
     for (; piece; piece = piece->next)
         count++;
-    if (count == SHA256_LANES)
+    if (count == sha256_lanes())
         g_thread_pool_push(packer->pool, g_steal_pointer(&packer->batch), NULL);
 }
 
 static void queue_chunk(ChunkWriter *packer, ChunkJob piece, gboolean append)
 {
-    const gboolean gathers = !append && sha256_has_multibuffer();
+    const gboolean gathers = !append && sha256_lanes() > 1;
 
     g_mutex_lock(&packer->mutex);
     if (append)
         piece.position = backup_index_append(piece.index, piece.length);
     if (gathers && !packer->batching) {
         packer->batching = TRUE;
-        packer->buffers += SHA256_LANES - 1;
+        packer->buffers += (guint)sha256_lanes() - 1;
     }
     packer->busy++;
     g_mutex_unlock(&packer->mutex);

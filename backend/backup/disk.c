@@ -8,7 +8,7 @@
 #include <string.h>
 
 /* The threads also hide the latency of a distant store. */
-enum { RESTORE_THREADS = 8, RESTORE_BUFFERS = RESTORE_THREADS + 2 * SHA256_LANES };
+enum { RESTORE_THREADS = 8 };
 
 /* ---- backing up ---- */
 
@@ -134,7 +134,7 @@ typedef struct {
 
 typedef struct {
     guint count;
-    Chunk *chunks[SHA256_LANES];
+    Chunk *chunks[SHA256_LANES_MAX];
 } Batch;
 
 /* State shared by the restore threads, each of which claims the next chunk.
@@ -180,11 +180,11 @@ static gboolean write_verified_chunk(Restore *restore, Chunk *chunk, gboolean ov
 
 static void hash_batch(const BackupIndex *index, const Batch *batch, ChunkDigest *digests)
 {
-    const guint8 *messages[SHA256_LANES];
+    const guint8 *messages[SHA256_LANES_MAX];
     for (guint i = 0; i < batch->count; i++)
         messages[i] = batch->chunks[i]->data;
 
-    if (batch->count == SHA256_LANES) {
+    if (batch->count == sha256_lanes()) {
         backup_key_hash_chunks_multibuffer(index->key, messages, index->chunk_size, digests);
         return;
     }
@@ -194,7 +194,7 @@ static void hash_batch(const BackupIndex *index, const Batch *batch, ChunkDigest
 
 static gboolean verify_batch(Restore *restore, const Batch *batch, GError **error)
 {
-    ChunkDigest digests[SHA256_LANES];
+    ChunkDigest digests[SHA256_LANES_MAX];
     hash_batch(restore->index, batch, digests);
 
     for (guint i = 0; i < batch->count; i++) {
@@ -220,7 +220,7 @@ static Batch add_to_batch(Restore *restore, Chunk *chunk)
 {
     g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&restore->mutex);
     restore->unverified.chunks[restore->unverified.count++] = chunk;
-    if (restore->unverified.count < SHA256_LANES)
+    if (restore->unverified.count < sha256_lanes())
         return (Batch){0};
 
     const Batch full = restore->unverified;
@@ -252,7 +252,7 @@ static gboolean write_chunk(Restore *restore, Batch *held, GError **error)
     const BackupIndex *index = restore->index;
     Chunk *chunk = held->chunks[0];
     const size_t length = backup_index_chunk_length(index, chunk->position);
-    if (length != index->chunk_size || !sha256_has_multibuffer())
+    if (length != index->chunk_size || sha256_lanes() == 1)
         return write_verified_chunk(restore, chunk, FALSE, error);
 
     g_autoptr(GError) failure = NULL;
@@ -333,7 +333,7 @@ gboolean disk_restore(DiskWriter *writer, BackupSession *session, const BackupIn
 {
     const DiskServer *server = disk_writer_get_nbd_server(writer);
     g_autoptr(GAsyncQueue) idle = g_async_queue_new_full(g_free);
-    for (guint i = 0; i < RESTORE_BUFFERS; i++)
+    for (size_t i = 0; i < RESTORE_THREADS + 2 * sha256_lanes(); i++)
         g_async_queue_push(idle, g_malloc(sizeof(Chunk) + index->chunk_size));
 
     Restore restore = {.writer = writer,

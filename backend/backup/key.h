@@ -40,8 +40,8 @@ char *backup_key_serialize(const BackupKey *key, const char *passphrase, GError 
 /* Computes the digest of a chunk encrypted with key, or of a plain chunk if key is NULL. */
 void backup_key_hash_chunk(const BackupKey *key, const void *data, size_t length,
                            ChunkDigest *digest);
-/* Like backup_key_hash_chunk(), for SHA256_LANES equally long chunks. Needs
- * sha256_has_multibuffer(). */
+/* Like backup_key_hash_chunk(), for sha256_lanes() equally long chunks, if that is more than
+ * one. */
 void backup_key_hash_chunks_multibuffer(const BackupKey *key, const guint8 *const *chunks,
                                         size_t length, ChunkDigest *digests);
 /* Signs the manifest, except for its "unprotected" and "signature". */

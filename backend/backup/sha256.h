@@ -1,19 +1,18 @@
 /* backup/sha256 - multi-buffer SHA-256 of several messages of equal length.
  *
- * The rounds of a single message depend on each other, but eight messages in parallel fill the
- * vector registers. OpenSSL has no such interface. Verification checks every digest with
- * OpenSSL.
+ * The rounds of a single message depend on each other. Eight messages in parallel fill the
+ * vector registers, and two keep the unit of the SHA extensions busy. OpenSSL has no such
+ * interface. Verification checks every digest with OpenSSL.
  */
 #pragma once
 
 #include "backend/backup/index.h"
 
-enum { SHA256_LANES = 8, SHA256_SUFFIX_MAX = 32 };
+enum { SHA256_LANES_MAX = 8, SHA256_SUFFIX_MAX = 32 };
 
-/* Whether sha256_multibuffer() works on this processor, and is faster than OpenSSL. */
-gboolean sha256_has_multibuffer(void);
-/* Computes the digest of each message followed by the suffix, which may be empty. Needs AVX2,
- * which sha256_has_multibuffer() implies. */
-void sha256_multibuffer(const guint8 *const messages[SHA256_LANES], size_t length,
-                        const guint8 *suffix, size_t suffix_length,
-                        ChunkDigest digests[SHA256_LANES]);
+/* How many messages this processor hashes at once; 1 if OpenSSL is as fast as it gets. */
+size_t sha256_lanes(void);
+/* Computes the digest of each of sha256_lanes() messages followed by the suffix, which may be
+ * empty. Needs more than one lane. */
+void sha256_multibuffer(const guint8 *const *messages, size_t length, const guint8 *suffix,
+                        size_t suffix_length, ChunkDigest *digests);

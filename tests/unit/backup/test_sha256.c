@@ -5,12 +5,6 @@
 #include "backend/backup/sha256.h"
 #include "backend/storage/tree/tree.h"
 
-#ifdef __x86_64__
-#define HAS_AVX2 __builtin_cpu_supports("avx2")
-#else
-#define HAS_AVX2 FALSE
-#endif
-
 static void fill(guint8 *data, size_t length)
 {
     for (size_t i = 0; i < length; i++)
@@ -20,24 +14,25 @@ static void fill(guint8 *data, size_t length)
 /* Each length up to several blocks, so each way to pad, at odd addresses. */
 static void test_lengths(void)
 {
-    if (!HAS_AVX2) {
-        g_test_skip("this processor has no AVX2");
+    const size_t lanes = sha256_lanes();
+    if (lanes == 1) {
+        g_test_skip("this processor hashes one message at a time");
         return;
     }
 
     g_autoptr(BackupKey) key = backup_key_new(NULL);
     const BackupKey *keys[] = {NULL, key};
     for (size_t length = 0; length < 300; length++) {
-        g_autofree guint8 *data = g_malloc(1 + SHA256_LANES * length);
-        const guint8 *chunks[SHA256_LANES];
-        fill(data, 1 + SHA256_LANES * length);
-        for (size_t lane = 0; lane < SHA256_LANES; lane++)
+        g_autofree guint8 *data = g_malloc(1 + lanes * length);
+        const guint8 *chunks[SHA256_LANES_MAX];
+        fill(data, 1 + lanes * length);
+        for (size_t lane = 0; lane < lanes; lane++)
             chunks[lane] = data + 1 + lane * length;
 
         for (size_t k = 0; k < G_N_ELEMENTS(keys); k++) {
-            ChunkDigest together[SHA256_LANES], alone;
+            ChunkDigest together[SHA256_LANES_MAX], alone;
             backup_key_hash_chunks_multibuffer(keys[k], chunks, length, together);
-            for (size_t lane = 0; lane < SHA256_LANES; lane++) {
+            for (size_t lane = 0; lane < lanes; lane++) {
                 backup_key_hash_chunk(keys[k], chunks[lane], length, &alone);
                 g_assert_true(chunk_digest_equal(&together[lane], &alone));
             }
@@ -46,15 +41,15 @@ static void test_lengths(void)
 }
 
 /* glibc reads that only when a program starts. */
-static void test_without_avx512(void)
+static void test_without(gconstpointer tunables)
 {
     if (g_test_subprocess()) {
-        if (HAS_AVX2)
+        if (sha256_lanes() > 1)
             test_lengths();
         return;
     }
 
-    g_setenv("GLIBC_TUNABLES", "glibc.cpu.hwcaps=-AVX512F", TRUE);
+    g_setenv("GLIBC_TUNABLES", tunables, TRUE);
     g_test_trap_subprocess(NULL, 0, 0);
     g_test_trap_assert_passed();
 }
@@ -69,7 +64,7 @@ static void test_packer(void)
     g_assert_no_error(error);
 
     g_autoptr(BackupIndex) index = backup_index_new_fixed(
-        (guint64)(2 * SHA256_LANES + 3) * CHUNK_SIZE_SMALL + 5, CHUNK_SIZE_SMALL);
+        (guint64)(2 * SHA256_LANES_MAX + 3) * CHUNK_SIZE_SMALL + 5, CHUNK_SIZE_SMALL);
     g_autofree ChunkDigest *expected = g_new(ChunkDigest, index->count);
     g_autoptr(ChunkWriter) packer = chunk_writer_new(writer->session, 1);
 
@@ -100,7 +95,9 @@ int main(int argc, char **argv)
 {
     g_test_init(&argc, &argv, NULL);
     g_test_add_func("/sha256/lengths", test_lengths);
-    g_test_add_func("/sha256/without-avx512", test_without_avx512);
+    g_test_add_data_func("/sha256/without-avx512", "glibc.cpu.hwcaps=-AVX512F", test_without);
+    /* glibc cannot hide the SHA extensions, but they are not used without SSSE3. */
+    g_test_add_data_func("/sha256/avx2", "glibc.cpu.hwcaps=-AVX512F,-SSSE3", test_without);
     g_test_add_func("/sha256/packer", test_packer);
     return g_test_run();
 }
