@@ -4,6 +4,7 @@
 #include "agent/migration/libvirt_calls.h"
 #include "agent/replication/context.h"
 #include "backend/base/error.h"
+#include "backend/base/socket.h"
 #include "backend/base/wait.h"
 #include "backend/peer/relay.h"
 
@@ -46,16 +47,25 @@ static int connect_to_libvirt(const PeerPurpose *purpose, GError **error)
     return peer_socket_connect(sockets[1], error);
 }
 
+static int connect_to_replica_receiver(const PeerPurpose *purpose, GError **error)
+{
+    g_autofree char *path = replica_socket_path(purpose->id);
+    const int made = peer_socket_connect(path, error);
+    if (made < 0)
+        return -1;
+
+    socket_enlarge_send_buffer(made);
+    return made;
+}
+
 static int connect_to_requested_socket(const PeerPurpose *purpose, GError **error)
 {
     if (purpose->kind == PEER_PURPOSE_INCOMING)
         return connect_to_control_socket(purpose, error);
     if (purpose->kind == PEER_PURPOSE_LIBVIRT)
         return connect_to_libvirt(purpose, error);
-    if (g_str_equal(purpose->name, REPLICA_SOCKET)) {
-        g_autofree char *path = replica_socket_path(purpose->id);
-        return peer_socket_connect(path, error);
-    }
+    if (g_str_equal(purpose->name, REPLICA_SOCKET))
+        return connect_to_replica_receiver(purpose, error);
     return migration_dir_connect_socket(purpose->id, purpose->name, error);
 }
 

@@ -4,7 +4,7 @@
 #include "agent/replication/lost_disks.h"
 #include "agent/replication/send_private.h"
 #include "backend/base/error.h"
-#include "backend/base/io.h"
+#include "backend/base/socket.h"
 #include "backend/guest/backup/backup.h"
 #include "backend/peer/directory.h"
 #include "backend/storage/block/delta.h"
@@ -16,7 +16,6 @@
 
 #include <fcntl.h>
 #include <openssl/crypto.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 ReplicatedDisk sender_get_replicated_disk(const Sender *sender, guint index)
@@ -613,6 +612,7 @@ static int connect_to_replica_node(const ReplicaContext *site, const char *node,
     int ends[2];
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0)
         return wire_fail_errno_negative(error, WIRE_ERROR_FAILED, "cannot create a socket");
+    socket_enlarge_send_buffer(ends[0]);
 
     Pump *pump = g_new(Pump, 1);
     *pump = (Pump){g_steal_pointer(&stream), ends[1], g_async_queue_ref(ended)};

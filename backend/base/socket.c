@@ -52,6 +52,12 @@ void socket_set_timeout(int socket, guint seconds)
     (void)setsockopt(socket, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout);
 }
 
+void socket_enlarge_send_buffer(int socket)
+{
+    const int bytes = 1 << 20;
+    (void)setsockopt(socket, SOL_SOCKET, SO_SNDBUFFORCE, &bytes, sizeof bytes);
+}
+
 gboolean socket_send_files(int socket, const void *data, gsize size, const int *files,
                            guint count)
 {

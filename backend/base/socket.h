@@ -14,6 +14,9 @@ int socket_connect(const char *path, int type, guint seconds);
 /* The path must not exist. It gets the mode 0600, less the umask. */
 int socket_listen(const char *path, int type, int backlog);
 void socket_set_timeout(int socket, guint seconds);
+/* Makes room for a write of 1 MiB, which would otherwise sleep and wake several times. Has no
+ * effect without CAP_NET_ADMIN. */
+void socket_enlarge_send_buffer(int socket);
 
 #define SOCKET_FILES_MAX 5
 

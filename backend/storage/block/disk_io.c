@@ -2,13 +2,13 @@
 
 #include "backend/base/error.h"
 #include "backend/base/error_reason.h"
+#include "backend/base/socket.h"
 #include "backend/base/wait.h"
 #include "backend/storage/handle.h"
 
 #include <errno.h>
 #include <libnbd.h>
 #include <string.h>
-#include <sys/socket.h>
 
 /* A backup's read sizes were measured: smaller pieces wake QEMU's threads too often, and with
  * more in flight a VM's QEMU allocates fresh memory from the kernel each time. */
@@ -49,8 +49,7 @@ static Nbd *connect_nbd(const DiskServer *server, const char *context, GError **
             (context ? nbd_add_meta_context(nbd, context)
                      : nbd_set_request_block_size(nbd, false)) == 0 &&
             nbd_connect_unix(nbd, server->socket) == 0) {
-            (void)setsockopt(nbd_aio_get_fd(nbd), SOL_SOCKET, SO_SNDBUFFORCE,
-                             &(int){WRITE_PIECE}, sizeof(int));
+            socket_enlarge_send_buffer(nbd_aio_get_fd(nbd));
             /* Skip zeroing the buffer: it is not used after a failed read. */
             (void)nbd_set_pread_initialize(nbd, FALSE);
             return g_steal_pointer(&nbd);
