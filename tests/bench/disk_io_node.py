@@ -57,8 +57,11 @@ class Guest:
         return round((self.nanoseconds() - before) / READS / 1000, 1)
 
 
-def with_gantry(name, options=''):
-    sh(f'gantry guest create vm {name} --image {DATA} --disk 256M --iso {BOOT} --memory 200M {options} --start')
+def with_gantry(name, options='', tune=False):
+    sh(f'gantry guest create vm {name} --image {DATA} --disk 256M --iso {BOOT} --memory 200M {options}')
+    if tune:
+        sh(f'gantry guest tune {name} --keep iothread --yes')  # before QEMU 10, it would suspend the thread
+    sh(f'gantry guest start {name}')
     return Guest(f'/run/libvirt/qemu/{name}.pid', sh(f'virsh ttyconsole {name}'))
 
 
@@ -76,6 +79,7 @@ def main():
     guests = {
         'a new VM': with_gantry('ours'),
         'with --iothread': with_gantry('threaded', '--iothread'),
+        'with --iothread, tuned': with_gantry('tuned', '--iothread', tune=True),
         'QEMU, same devices': with_qemu('alike', f'-device virtio-scsi-pci {DEVICES}'),
         'QEMU, only the disk': with_qemu('plain', '-device virtio-scsi-pci'),
         'QEMU, only the disk, I/O thread': with_qemu(
