@@ -3,6 +3,7 @@ import json
 import subprocess
 import time
 
+from backups import busy
 from failover import until
 from moves import trust
 from place import LAB, say
@@ -87,15 +88,19 @@ def changes(cluster):
     trust(cluster)
     by_hand(cluster, 0, 'pipe')
     times = {'ours': [], 'pipe': [], 'ssh': []}
+    work = {way: [] for way in times}
     for number, way in enumerate(ROUNDS * list(times)):
         cluster.sh('node1', f'cp /srv/local/noise {root if way == "ours" else "/srv/btrfs/peer"}/{number}; sync')
         sent = len(times['pipe']) + len(times['ssh'])
+        before = busy(cluster)
         times[way].append(cluster.run('box')[0] if way == 'ours' else by_hand(cluster, sent + 1, way))
+        work[way].append(busy(cluster) - before)
     say(str({way: [round(one, 2) for one in each] for way, each in times.items()}))
-    return [Row(f'{CHANGED} MiB changed on btrfs: a run', 's', median(times['ours']), None, peer, median(times[way]),
-                ratio=1.2, note=note)
-            for way, peer, note in (('pipe', 'btrfs send | receive', 'ours encrypted, theirs by a pipe'),
-                                    ('ssh', 'the same by ssh', ''))]
+    what = f'{CHANGED} MiB changed on btrfs: a run'
+    return [Row(what, 's', median(times['ours']), None, 'btrfs send | receive', median(times['pipe']), ratio=1.2,
+                note='ours encrypted, theirs by a pipe'),
+            Row(what, 's', median(times['ours']), None, 'the same by ssh', median(times['ssh']), ratio=1.2),
+            Row('the same, processors', 's', median(work['ours']), None, 'btrfs send | receive', median(work['pipe']))]
 
 
 def failover(cluster):
