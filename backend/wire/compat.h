@@ -25,7 +25,7 @@
 #define COMPAT_AND_0_3 "+0.3"
 
 /* The differences, by the last release that had the old behaviour, each with what that did.
- * docs/upgrading.md has a row for each. */
+ * docs/changes-for-scripts.md has a row for each. */
 typedef enum {
     COMPAT_ROWS_OF_0_1,
     COMPAT_CREATE_DEFAULTS,  /* qm and pct create took the defaults of `gantry guest create` */
