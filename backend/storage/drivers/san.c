@@ -95,22 +95,30 @@ static const Lun *find_lun_of_disk(const GPtrArray *luns, const char *disk)
 
 /* ---- listing ---- */
 
+/* Without a map, udev points the identifier's link at any one of the paths. */
+static gboolean stands_for_lun(const char *disk, const Lun *lun)
+{
+    if (lun->map)
+        return g_str_equal(disk, lun->map);
+    return g_ptr_array_find_with_equal_func(lun->paths, disk, g_str_equal, NULL);
+}
+
 /* Returns the device (g_free) by which to use the LUN. */
 static char *name_device(const Lun *lun)
 {
     static const char *const links[] = {"dm-uuid-mpath-", "wwn-",  "nvme-eui.",
                                         "nvme-uuid.",     "scsi-", "nvme-"};
-    const char *disk = lun->map ? lun->map : lun->paths->pdata[0];
 
     for (size_t i = 0; i < G_N_ELEMENTS(links); i++) {
         g_auto(GStrv) paths = sysfs_glob(BY_ID "/%s*", links[i]);
         for (char **path = paths; *path; path++) {
             g_autofree char *target = resolve_name(*path);
-            if (g_strcmp0(target, disk) == 0)
+            if (target && stands_for_lun(target, lun))
                 return g_strdup(*path);
         }
     }
 
+    const char *disk = lun->map ? lun->map : lun->paths->pdata[0];
     g_autofree char *map = read_attribute(disk, "dm/name");
     return *map ? g_strconcat("/dev/mapper/", map, NULL) : g_strconcat("/dev/", disk, NULL);
 }
