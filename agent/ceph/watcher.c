@@ -16,7 +16,6 @@
 #include "backend/wire/params/results.h"
 
 #define POOL_ALARM "ceph/pool/"
-#define WHOLE_CEPH "ceph" /* the object of an alarm that is not about one node */
 
 enum {
     POLL_SECONDS = 60,
@@ -103,7 +102,7 @@ static void raise_unsafe_pool_alarms(const Agent *agent, const json_t *pools, js
             continue;
 
         g_autofree char *key = g_strconcat(POOL_ALARM, pool.pool, NULL);
-        alarms_raise(agent->alarms, EVENT_WARNING, key, WHOLE_CEPH, "Ceph: %s", pool.risk);
+        alarms_raise(agent->alarms, EVENT_WARNING, key, agent->node, "Ceph: %s", pool.risk);
         json_object_set_new(raised, key, json_true());
     }
 }
@@ -134,7 +133,7 @@ static void update_alarms(CephWatcher *watcher, CephStatusResult status)
         const char *node = ceph_status_find_faulty_node(problem.check, status.osds);
         alarms_raise(agent->alarms,
                      g_str_equal(problem.severity, "error") ? EVENT_ERROR : EVENT_WARNING, key,
-                     node ? node : WHOLE_CEPH, "Ceph: %s: %s", problem.text, problem.remedy);
+                     node ? node : agent->node, "Ceph: %s: %s", problem.text, problem.remedy);
         json_object_set_new(raised, key, json_true());
     }
 
