@@ -196,8 +196,8 @@ def with_yes(lab):
     same("the command stops, and names the other disk", (1, True, ["LVM2_member"]),
          (ended.returncode, second in ended.stderr, signatures(lab, first)))
 
-    ended = on_medium(lab, "gantry", "installer", "run", first, second, "--yes", "--plan")
-    same("a plan erases nothing", (0, True, ["LVM2_member"]),
+    ended = on_medium(lab, "env", "GANTRY_DIALOG=1", "gantry", "installer", "run", first, second, "--yes", "--plan")
+    same("a plan erases nothing, also in a dialog", (0, True, ["LVM2_member"]),
          (ended.returncode, "ERASE" in ended.stdout, signatures(lab, first)))
 
     ended = on_medium(lab, "gantry", "installer", "run", first, second, "--yes")

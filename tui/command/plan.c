@@ -4,6 +4,7 @@
 #include "backend/wire/values/effects.h"
 #include "tui/command/extra_parameters.h"
 #include "tui/command/steps.h"
+#include "tui/prompt/ask.h"
 
 #define PLAN_SHOWN g_quark_from_static_string("gantry-plan-shown")
 
@@ -91,6 +92,7 @@ static gboolean run_plan_verb(const CommandContext *cmd, GError **error)
 static gboolean run_until_question(const CommandContext *cmd, GError **error)
 {
     (void)json_object_del(cmd->params, "yes"); /* it would skip the question */
+    g_unsetenv(ASK_DIALOG_VARIABLE);           /* a dialog has questions of its own */
 
     g_autoptr(GError) failure = NULL;
     if (cmd->command->run(cmd, &failure))
