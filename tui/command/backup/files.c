@@ -21,20 +21,26 @@ static void print_warnings(const json_t *result)
                              json_is_string(warning) ? json_string_value(warning) : "?");
 }
 
-/* Returns the first node that lists the backup, or NULL. */
-static Connection *find_node_with_backup(const CommandContext *cmd)
+static gboolean lists_backup(const CommandContext *cmd, guint node)
 {
+    const BackupFilesParams params = backup_files_params(cmd->params);
+    const BackupListParams query = {.storage = params.storage};
+    g_autoptr(json_t) list =
+        command_call_node(cmd, node, "backup.list", backup_list_params_json(&query), NULL);
+    return wire_array_find(json_object_get(list, "backups"), "id", params.backup) != NULL;
+}
+
+/* Returns the node that has the backup, or NULL if the one that was asked has it, or none. */
+static Connection *find_other_node_with_backup(const CommandContext *cmd)
+{
+    if (lists_backup(cmd, 0))
+        return NULL;
     if (!client_connect_other_nodes(cmd->client, NULL))
         return NULL;
 
-    const BackupFilesParams params = backup_files_params(cmd->params);
-    const BackupListParams query = {.storage = params.storage};
-    for (guint i = 0; i < client_node_count(cmd->client); i++) {
-        g_autoptr(json_t) list =
-            command_call_node(cmd, i, "backup.list", backup_list_params_json(&query), NULL);
-        if (wire_array_find(json_object_get(list, "backups"), "id", params.backup))
+    for (guint i = 1; i < client_node_count(cmd->client); i++)
+        if (lists_backup(cmd, i))
             return client_node_at(cmd->client, i)->connection;
-    }
     return NULL;
 }
 
@@ -52,11 +58,10 @@ static gboolean run_at_backup(const CommandContext *cmd, CommandFunction *run, G
     if (wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
         return wire_pass(error, &failure);
 
-    Connection *owner = find_node_with_backup(cmd);
-    if (!owner || owner == there.connection)
+    there.connection = find_other_node_with_backup(cmd);
+    if (!there.connection)
         return wire_pass(error, &failure);
 
-    there.connection = owner;
     return run(&there, error);
 }
 
