@@ -64,7 +64,10 @@ static gboolean set_group(const GuestDeviceSetParams *params, GuestDeviceSpec *d
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "gid",
                                "only a container's device file has a gid: leave it out");
 
+    /* Only with a mode does the container get a file of its own, also for the group 0. */
     device->gid = params->gid;
+    if (!device->mode)
+        device->mode = "0660";
     return TRUE;
 }
 
