@@ -8,11 +8,7 @@
 
 #include "backend/store/store.h"
 #include "backend/wire/struct.h"
-
-/* The method whose schedules are backup jobs. */
-#define SCHEDULE_BACKUP_METHOD "backup.all"
-/* Likewise for snapshot jobs. */
-#define SCHEDULE_SNAPSHOT_METHOD "snapshot.all"
+#include "backend/wire/values/jobs.h"
 
 /* Returns what users call a schedule of this method, which may be NULL: "backup job". */
 const char *schedule_noun_for_method(const char *method);

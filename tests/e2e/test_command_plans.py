@@ -81,6 +81,13 @@ def deletion(lab):
     with proves("a rollback's plan asks nothing"), \
             Terminal(command=[lib.LAB_COMMAND, "run", "node1", "bash", "--norc", "-i"], size=(160, 24)) as terminal:
         terminal.go(["gantry guest rollback doomed early --plan", "Enter"], "Roll.*back", PLAN)
+    number = json.loads(out(lab, "guest show doomed --json"))["id"].removeprefix("ct/")
+    out(lab, f"backup job-add numbered yearly --guests {number}")
+    with proves("--purge is planned as the job's end"), \
+            Terminal("-H", "node1", "guest", "rm", "doomed", "--purge", "--plan", size=(160, 24)) as terminal:
+        terminal.shows("ends: .*numbered", PLAN)
+    out(lab, "backup job-rm numbered")
+
     out(lab, "guest start doomed")
     holds("a deletion's plan says that the guest runs", "must be stopped", run(lab, "guest rm doomed --plan").stderr)
     out(lab, "guest stop doomed")
@@ -180,10 +187,12 @@ def without_pct(lab):
 
     container(lab, "zoned", "--bridge none --timezone Europe/Berlin")
     out(lab, "guest device-add zoned /dev/zero --target /dev/more --gid 44")
+    out(lab, "guest device-add zoned /dev/zero --target /dev/own --gid 0")
     lib.fails("a directory has no gid", run(lab, "guest device-add zoned /srv --gid 44"))
     out(lab, "guest start zoned")
     holds("a new container has its time zone", "Europe/Berlin", inside("readlink", "/etc/localtime"))
     same("and its device's group", "44", inside("stat", "-c", "%g", "/dev/more"))
+    same("also the group 0", "0 660", inside("stat", "-c", "%g %a", "/dev/own"))
 
     out(lab, "guest set zoned timezone=Asia/Tokyo")
     holds("the zone can be changed", "Asia/Tokyo", inside("readlink", "/etc/localtime"))

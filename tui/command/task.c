@@ -10,6 +10,7 @@
 #include "backend/wire/struct.h"
 #include "backend/wire/task.h"
 #include "backend/wire/task_text.h"
+#include "backend/wire/values/jobs.h"
 #include "backend/wire/values/way_back.h"
 #include "tui/command/context.h"
 #include "tui/command/extra_parameters.h"
@@ -233,6 +234,16 @@ static json_t *plan_removal(const CommandContext *cmd, GError **error)
                        error);
 }
 
+static gboolean is_ended_by(const GuestDeleteParams *params,
+                            const GuestReferenceItem *reference)
+{
+    if (params->unschedule)
+        return TRUE;
+
+    return params->purge && g_str_equal(reference->method, SCHEDULE_BACKUP_METHOD) &&
+           g_regex_match_simple("^((vm|ct)/)?[0-9]+$", reference->word, 0, 0);
+}
+
 /* Returns a line for every path that goes or stays with the guest, and for each job that names
  * it. */
 static json_t *describe_removal(const CommandContext *cmd, const json_t *plan)
@@ -254,10 +265,11 @@ static json_t *describe_removal(const CommandContext *cmd, const json_t *plan)
     STRINGS_EACH (remark, result_notes(plan).remarks)
         wire_array_add(lines, remark);
 
-    const bool unschedules = guest_delete_params(cmd->params).unschedule;
+    const GuestDeleteParams params = guest_delete_params(cmd->params);
     WIRE_EACH (guest_reference_item, reference, removal.references)
         wire_array_add_printf(lines, "%s: %s",
-                              unschedules ? "ends" : "stays without --unschedule",
+                              is_ended_by(&params, &reference) ? "ends"
+                                                               : "stays without --unschedule",
                               reference.text);
     return lines;
 }
