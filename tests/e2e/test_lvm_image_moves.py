@@ -24,7 +24,7 @@ def from_thin_pool(lab, rpc):
     rpc["node1"].call("storage.add", storage="thin", kind="lvmthin", group="big", pool="pool", nodes=["node1"])
     vm = Guest.vm(lab, rpc, "web", "thin", 8 * MIB)
     vm.retries = 4
-    vm.start()
+    vm.start(paused=False)
     qemu_io(lab, "web", "write -P 1 0 8M")
     vm.snapshot("awake", memory=True)
     vm.stop()
