@@ -104,8 +104,9 @@ def distant_backup(lab):
     media(lab, "node2")
     container(lab, "far", "--bridge none --node node2")
     backup = out(lab, "backup run far")
-    listed = run(lab, "backup ls --of far")
-    same("a node without backups is not named above another's", (True, ""), (backup in listed.stdout, listed.stderr))
+    listed = run(lab, "backup ls")
+    same("no advice stands above another node's backups", (True, False),
+         (backup in listed.stdout, "storage add" in listed.stderr))
     holds("files are listed from the node that has the backup", "passwd", out(lab, f"backup files {backup} /etc"))
     holds("and fetched", "root:", out(lab, f"backup get {backup} /etc/passwd"))
     lib.fails("a file that it lacks is not found", run(lab, f"backup get {backup} /etc/absent"), 5)

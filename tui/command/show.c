@@ -181,8 +181,20 @@ static void note_empty_list(const CommandContext *cmd, const json_t *result, con
 
     if (!json_array_size(rows) && !json_object_size(list.silent) &&
         command_is_human_output(cmd))
-        wire_array_add_printf(notices, "%s has no %s%s%s%s", node, filter, cmd->command->key,
-                              *hint ? "; " : "", hint);
+        json_array_append_new(
+            notices, json_pack("{s:o,s:s}", "text",
+                               json_sprintf("%s has no %s%s", node, filter, cmd->command->key),
+                               "hint", hint));
+}
+
+/* Above another node's rows, advice on where to look would read like a fault. */
+static void print_empty_lists(const json_t *notices, gboolean with_hints)
+{
+    JSON_EACH (notice, notices) {
+        const char *hint = with_hints ? wire_get_string(notice, "hint", "") : "";
+        command_print_notice("%s%s%s", wire_get_string(notice, "text", ""), *hint ? "; " : "",
+                             hint);
+    }
 }
 
 /* Queries every node, reporting failures and continuing. Some nodes may lack a storage. */
@@ -223,11 +235,7 @@ json_t *command_query_all_nodes(const CommandContext *cmd)
         answered |= result != NULL;
     }
 
-    /* Above another node's rows, these would read like faults. */
-    if (json_array_size(all) == 0)
-        STRINGS_EACH (notice, wire_strings_from_json(empty))
-            command_print_notice("%s", notice);
-
+    print_empty_lists(empty, json_array_size(all) == 0);
     for (guint i = 0; !answered && i < lacking->len; i++)
         *cmd->status = command_report_error(lacking->pdata[i]);
     return all;
