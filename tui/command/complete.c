@@ -211,9 +211,9 @@ static const WireParameter *find_option(const Command *command, const char *word
 
 static void complete_command_args(const CommandOptions *options, GPtrArray *words)
 {
-    const char *verb = words->len > 2 ? words->pdata[1] : NULL;
-    const Command *command = verb ? command_find_command_or_alias(words->pdata[0], verb)
-                                  : command_find(words->pdata[0], NULL);
+    const Command *command =
+        words->len > 2 ? command_find_command_or_alias(words->pdata[0], words->pdata[1])
+                       : command_find(words->pdata[0], NULL);
     CompletionQuery query = {options, command, words->pdata[words->len - 1], .lead = ""};
     const WireParameter *option = NULL;
     guint count = 0; /* number of arguments before the word being completed */
