@@ -300,10 +300,14 @@ def check_units():
              ask("systemctl is-system-running --wait; systemctl --failed --no-legend --plain"))
 
 
+# QEMU asks of each block device whether it is zoned. libvirt's profile denies that, which QEMU takes for a no.
+ZONED_PROBE = re.compile(r'profile="libvirt-[-0-9a-f]+" name="/sys/devices/\S+/queue/zoned"')
+
+
 def denials():
     """AppArmor's, in all boots."""
     found = machine("journalctl --sync && journalctl -q -o cat _TRANSPORT=audit _TRANSPORT=kernel")
-    return [line for line in found.splitlines() if 'apparmor="DENIED"' in line]
+    return [line for line in found.splitlines() if 'apparmor="DENIED"' in line and not ZONED_PROBE.search(line)]
 
 
 def reboot():
