@@ -54,12 +54,10 @@ static void append_corosync_ring_stats(GString *text, RingStatistics ring)
         return;
     g_string_append_printf(
         text,
-        "ring: the token times out after %d ms; since corosync started, %d %s lost, "
-        "%d %s retransmitted, and the ring re-formed %d %s\n",
-        (int)ring.token_timeout_ms, (int)ring.lost_tokens,
-        ring.lost_tokens == 1 ? "token was" : "tokens were", (int)ring.retransmitted,
-        ring.retransmitted == 1 ? "message was" : "messages were", (int)ring.gathers,
-        ring.gathers == 1 ? "time" : "times");
+        "ring: the token times out after %d ms; since corosync started, %d tokens were lost, "
+        "%d messages were retransmitted, and the ring re-formed %d times\n",
+        (int)ring.token_timeout_ms, (int)ring.lost_tokens, (int)ring.retransmitted,
+        (int)ring.gathers);
 }
 
 /* Formats how far a node's clock is ahead of the queried node's, and the uncertainty: "+3 ms,
