@@ -2,8 +2,6 @@ subdir('unit')
 if build_agent
   subdir('sim')
   subdir('e2e')
-endif
-if build_agent and build_console
   subdir('compat')
 endif
 subdir('fuzz')

@@ -1,4 +1,4 @@
-"""What the read barrier costs: a cluster of three nodes beside one of release 0.4.0, measured in turns."""
+"""What the read barrier costs: a cluster of three nodes beside one of the previous release, measured in turns."""
 import itertools
 import json
 import os
@@ -55,7 +55,7 @@ def beside_release(new, old, rounds):
         times = {new: [], old: []}
         for (node, owner, _), cluster in itertools.product(TURNS, times):
             times[cluster] += cluster.measure(node, owner, call, rounds)
-        yield compare(call, times[new], '0.4.0', times[old])
+        yield compare(call, times[new], releases.VERSION, times[old])
 
 
 def with_hung_node(cluster, rounds):
@@ -69,9 +69,9 @@ def with_hung_node(cluster, rounds):
 
 
 def barrier(place):
-    """$RELEASE_BUILD names a build of 0.4.0 with the options of ours. The default is the tests', which has -O0."""
+    """$RELEASE_BUILD names a build of that release with our options. The default is the tests', with -O0."""
     new = Cluster('n', place.build)
-    old = Cluster('o', os.environ.get('RELEASE_BUILD') or releases.build(releases.COMMITS['0.4.0']))
+    old = Cluster('o', os.environ.get('RELEASE_BUILD') or releases.build())
     try:
         new.up()
         old.up()

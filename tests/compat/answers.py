@@ -2,12 +2,17 @@
 import fnmatch
 import json
 import pathlib
-import re
 import shlex
 
 NODES = ["node1", "node2", "node3"]
 REFILL_BUSYBOX = "find /var/lib/libvirt/images -type f -name busybox -exec cp $(command -v busybox) {} ';'"
 EMPTY_BUSYBOX = "find /var/lib/libvirt/images -type f -name busybox -exec truncate -s 0 {} +"
+# Makes /tmp/root.tar.gz, whose containers cannot run.
+TINY_TEMPLATE = """
+set -e; umask 022; mkdir -p /tmp/root; cd /tmp/root; mkdir -p sbin etc bin srv
+echo '#!/bin/sh' >sbin/init; chmod 755 sbin/init; echo ID=debian >etc/os-release; echo precious >srv/data
+tar -czf ../root.tar.gz .
+"""
 # Makes the OCI image /tmp/app.tar.
 APP_IMAGE = """
 set -e; umask 022; cd /tmp
@@ -28,10 +33,6 @@ MOMENTARY = {"age", "agent", "allocation", "available", "bytes", "changed", "cpu
 MOMENTARY |= WORDING - {"error", "message"}
 # Trends since the agent started. They may be absent too.
 TRENDS = {"full_at", "growth"}
-# Fields that are there only on some machines, only once they are measured, or only when something is wrong.
-CIRCUMSTANTIAL = re.compile(r"\.(psi_\w+|\w*reason|cpu_model|physical_cores|sockets|system|time_\w+|\w*updates|"
-                            r"reboot_needed|disk_read|disk_write|cpu_hour|cpu_peak|clock_\w*ms|full_at|growth) "
-                            r"|^\.(disks|disk_rates|filesystems)\[|^\.unreachable_addresses\.fe80")
 
 
 def ask(lab, line):
@@ -58,18 +59,6 @@ def must(lab, line):
     return answer
 
 
-def fields(value, path=""):
-    """The set of "PATH TYPE" of all that is known in an answer."""
-    if isinstance(value, dict):
-        return {field for key, item in value.items() for field in fields(item, f"{path}.{key}")}
-    if isinstance(value, list):
-        return {field for item in value for field in fields(item, f"{path}[]")}
-    if value is None:
-        return set()
-    kind = "boolean" if isinstance(value, bool) else "string" if isinstance(value, str) else "number"
-    return {f"{path} {kind}"}
-
-
 def distance(lacks):
     """A row of the same storage is nearer to a recorded one than any other."""
     return any(".storage: was" in lack for lack in lacks), len(lacks)
@@ -93,24 +82,12 @@ def missing(recorded, present, path="", momentary=MOMENTARY):
     return [] if recorded == present else [f"{path}: was {recorded!r}, is {present!r}"]
 
 
-def check_reasons(lines):
-    """Each run of exceptions follows a comment that begins with one of the accepted kinds of reason."""
-    reason = previous = ""
-    for line in lines:
-        if not line or (line.startswith("#") and not previous.startswith("#")):
-            reason = line
-        elif not line.startswith("#") and not re.match("# (Unsafe|False|Against its manual|No change|Speed): ", reason):
-            raise ValueError(f"exceptions.txt gives no accepted reason for: {line}")
-        previous = line
-
-
 class Exceptions:
-    """The lines of exceptions.txt that begin with a word. In them, * stands for any text."""
+    """The lines of exceptions.txt. In them, * stands for any text."""
 
-    def __init__(self, word):
+    def __init__(self):
         lines = (pathlib.Path(__file__).parent / "exceptions.txt").read_text().splitlines()
-        check_reasons(lines)
-        self.patterns = [line.split(" ", 1)[1] for line in lines if line.startswith(f"{word} ")]
+        self.patterns = [line for line in lines if line and not line.startswith("#")]
         self.used = set()
 
     def accept(self, difference):

@@ -1,4 +1,4 @@
-"""bucket.py - records a locked S3 bucket with the node that wrote it, and puts both into a new lab.
+"""bucket.py - records a locked S3 bucket with the node that wrote it, and opens both in a new lab.
 
 The server listens on the node's loopback address, and the node trusts its certificate. So the stored settings of the
 storage fit any lab.
@@ -6,7 +6,8 @@ storage fit any lab.
 import time
 
 import buckets
-from answers import APP_IMAGE, EMPTY_BUSYBOX, must
+import lib
+from answers import APP_IMAGE, EMPTY_BUSYBOX, missing, must
 
 HOST = "127.0.0.1:7443"
 KEPT = ["etc/gantry/secret.key", "etc/libvirt/qemu", "etc/subuid", "etc/subgid", "var/lib/gantry",
@@ -94,3 +95,41 @@ def install(lab, archive, age):
     lab.run("python3", "-Bc", LOAD, age)
     vault.rpc = lab.agent_restart()  # it has started without the server and its certificate
     return vault
+
+
+def new_backup(vault, recorded):
+    lib.same("a new backup reuses the old chunks", 0, vault.run("backup.run", guest="web", lock_days=90)["stored"])
+    lib.refused("a locked backup is not deleted", "state", "", vault.rpc, "backup.delete", storage="vault",
+                backup=max(recorded["disks"]))
+    vault.call("backup.prune", last=1)
+    vault.run("backup.clean")
+    vault.run("backup.verify")
+    lib.same("pruning and a clean-up leave all backups whole", [("good", "ok")] * 4,
+             [(one["state"], one["checked"]) for one in vault.backups().values()])
+
+
+def restores(lab, vault, recorded):
+    vault("destroy")
+    vault("hide")
+    for backup, checksum in recorded["disks"].items():
+        lib.same(f"all that is not locked is deleted, and {backup} restores", checksum, vault.restored_sum(backup))
+
+    vault.run("backup.restore", backup=recorded["application"], to="local", name="back")
+    lib.holds("an application has its variables", "WORD=mine", must(lab, "guest spec back"))
+    disks = {disk["disk"]: disk["where"] for disk in vault.rpc.call("guest.disks", guest="back")["disks"]}
+    lib.same("and its volume", "precious", lab.run("cat", f"{disks['/srv']}/data"))
+
+
+def check(lab, release, recorded):
+    lab("up", "--apart", 1)
+    age = int(time.time()) - recorded["time"]
+    for row in recorded["same"]["backup ls --storage vault"]:
+        row["locked_until"] += age
+
+    vault = install(lab, release / "bucket.tar.xz", age)
+    lib.until(lambda: vault.rpc.guest("web") and not vault.rpc.refusal("backup.list", storage="vault"),
+              "the node has its guests and its storage")
+    for line, answer in recorded["same"].items():
+        lib.same(f"{line} answers all that it did", [], missing(answer, must(lab, line)))
+    new_backup(vault, recorded)
+    restores(lab, vault, recorded)

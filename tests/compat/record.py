@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """record.py TREE NAME PART - keep in NAME/ what the release that is built in TREE/build stores and answers.
 
-It works in that release's own lab. The part `data` fills a cluster of three; `script`, `states` and `bucket` run the
-module of that name. Run once for each release; see README.md.
+It works in that release's own lab. The part `data` fills a cluster of three; the others run the module of that name.
+Run once for each release; see README.md.
 """
 import hashlib
 import json
@@ -12,22 +12,22 @@ import shutil
 import subprocess
 import sys
 import tempfile
-import time
 
 HERE = pathlib.Path(__file__).resolve().parent
 TREE, NAME, PART = os.path.realpath(sys.argv[1]), sys.argv[2], sys.argv[3]
 os.environ["BUILD"] = f"{TREE}/build"
 sys.path.insert(0, str(HERE.parent / "e2e"))
 import bucket  # noqa: E402
+import files  # noqa: E402
+import kernel_lab  # noqa: E402
 import lib  # noqa: E402
 import live_restore  # noqa: E402
-import releases  # noqa: E402
-import script  # noqa: E402
-import states  # noqa: E402
-from answers import APP_IMAGE, EMPTY_BUSYBOX, NODES, REFILL_BUSYBOX, ask, fields, must  # noqa: E402
+import lost_nodes  # noqa: E402
+import lvm  # noqa: E402
+import second_site  # noqa: E402
+from answers import APP_IMAGE, NODES, ask, must  # noqa: E402
 
 lib.LAB_COMMAND = f"{TREE}/tests/lab/lab"
-releases.lend_tools(TREE)
 
 BY_HAND = r"""
 vm() {
@@ -54,14 +54,14 @@ GUESTS = {"node1": "vm web /var/lib/libvirt/images; ct box; root /tmp/root; tar 
           "node2": "vm db /var/lib/libvirt/images; ct mail",
           "node3": "vm away /srv/shared"}
 
-# What FILL needs from 0.3.0 on: a key, a template that tenants may use, and an OCI image.
+# What FILL needs: a key, a template that tenants may use, and an OCI image.
 MEDIA = """
 set -e; umask 022; cd /tmp
+mkdir /srv/shared/bound
 ssh-keygen -q -t ed25519 -N '' -C recorded -f key
 install -D -m 644 root.tar.gz /var/lib/libvirt/images/template/cache/root.tar.gz
 """ + APP_IMAGE
 
-# A line that begins with + needs 0.1.0, one with ++ needs 0.2.0, and so on.
 FILL = """
 guest set web --tags prod,eu --notes 'Grüße: "quoted" text' --description 'the shop'
 guest set mail --tags test
@@ -71,75 +71,93 @@ role set @ops operator
 cluster settings --description 'a small cluster' --move-bandwidth 50 --drain-parallel 2
 -H node2 guest start db
 -H node2 guest stop db
-+storage add common dir --path /srv/shared --shared --content images,rootdir,backup
-+pool add shop --comment 'all of the shop'
-+guest create vm made --memory 32M --disk 8M --storage common --ostype l26
-+guest create ct tiny --template /tmp/root.tar.gz --storage local --address 192.0.2.7/24
-+guest create vm model --memory 32M --disk 8M --storage local
-+guest template model
-+guest set made --pool shop
-+guest autostart tiny true --order 3 --delay 2
-+guest snapshot web first --description 'before the change'
-+guest snapshot tiny first
-+backup run made --storage common --notes 'of {{guestname}}' --protected
-+backup run tiny --storage common
-+backup job-add nightly 02:30 --storage common --keep-daily 14 --guests web,made
-+schedule add weekly 'sun 04:00' backup.verify --with storage=common
-+notify add ops http://127.0.0.1:9/hook --severity warning
-+token add robot --role operator
-+ha add made --priority 3 --restarts 2
-++guest create vm mirrored --memory 32M --disk 8M --storage local --node node1
-++replica add mirrored node2 --every 1h
-++vnet add lan --subnet 10.9.0.0/24 --nat
-++vnet add red --kind vxlan --subnet 10.20.0.0/24
-++guest create ct inner --template /tmp/root.tar.gz --storage local --bridge lan --node node1
-++vnet forward lan 8080 inner:80
-++firewall alias-add cluster office 192.0.2.0/24
-++firewall ipset-add cluster admins office,!192.0.2.99
-++firewall group-add managed
-++firewall add group/managed 'IN SSH(ACCEPT) -source +admins'
-++firewall add inner 'GROUP managed'
-++firewall add inner 'IN Web(ACCEPT) # the shop'
-++firewall enable inner
-++rule add home prefer made --nodes node1:2,node2:1
-++rule add spread apart web db
-++storage add vault dir --path /srv/shared/vault --shared --content backup
-++backup key-create main
-++backup encrypt vault main
-++backup run inner --storage vault
-++backup run mirrored --storage vault
-+++pool add team
-+++pool set team --private --max-cores 3 --max-memory 256M --max-disk 64M --max-backups 5
-+++vnet add teamnet --subnet 10.40.0.0/24 --nat --pool team
-+++@root user add anna --sshkeys /tmp/key.pub --role operator --shell
-+++@root user add ben --sshkeys /tmp/key.pub --role admin --pool team
-+++role set anna admin --guest web
-+++@ben guest create vm rented --memory 32M --cores 1 --disk 8M --storage local --bridge teamnet --node node1
-+++@ben backup run rented --storage common
-+++@ben token add deploy --role operator
-+++guest create ct imaged --template local:root.tar.gz --storage local --format raw --disk 16M --node node1
-+++backup run imaged --storage common
-+++guest create ct app --template /tmp/app.tar --storage local --bridge none --node node1
-+++guest create vm gone --number 150 --memory 32M --disk 8M --storage local --node node1
-+++guest delete gone --confirm gone
-+++guest create vm giver --number 151 --memory 32M --disk 8M --storage local --node node1
-+++guest create vm taker --number 152 --memory 32M --disk 0 --node node1
-+++guest disk-detach giver sda
-+++guest disk-attach taker local:images/vm-151-disk-0.qcow2
-++++guest create ct service --template /tmp/app.tar --storage local --bridge none --node node1 --volume /srv:16M
-++++guest set service --env 'WORD=a, "b"' --workdir /srv --stop-signal SIGKILL --restart on-failure --run-as 0:44
-++++guest set service --command "sh -c 'echo $WORD $PWD $(/bin/busybox id -g) >>starts; exec /bin/busybox sleep 9999'"
-++++guest start service
-++++guest exec service -- /bin/busybox sh -c 'until [ -s /srv/starts ]; do /bin/busybox sleep 0.1; done'
-++++guest stop service
-++++guest create vm diary --memory 32M --disk 8M --storage common --node node2
-++++guest set diary --memory 48M
-++++guest migrate diary node1 --yes
-++++guest autostart diary false --without-quorum
-++++guest snapshot diary mine
-++++snapshot protect diary mine
-++++snapshot job-add often 03:15 --guests diary --keep-last 1 --max-used 100 --expendable
-++++snapshot job-run often
+storage add common dir --path /srv/shared --shared --content images,rootdir,backup
+pool add shop --comment 'all of the shop'
+guest create vm made --memory 32M --disk 8M --storage common --ostype l26
+guest create ct tiny --template /tmp/root.tar.gz --storage local --address 192.0.2.7/24
+guest create vm model --memory 32M --disk 8M --storage local
+guest template model
+guest set made --pool shop
+guest autostart tiny true --order 3 --delay 2
+guest snapshot web first --description 'before the change'
+guest snapshot tiny first
+backup run made --storage common --notes 'of {{guestname}}' --protected
+backup run tiny --storage common
+backup job-add nightly 02:30 --storage common --keep-daily 14 --guests web,made
+schedule add weekly 'sun 04:00' backup.verify --with storage=common
+notify add ops http://127.0.0.1:9/hook --severity warning
+token add robot --role operator
+ha add made --priority 3 --restarts 2
+guest create vm mirrored --memory 32M --disk 8M --storage local --node node1
+replica add mirrored node2 --every 1h
+vnet add lan --subnet 10.9.0.0/24 --nat
+vnet add red --kind vxlan --subnet 10.20.0.0/24
+guest create ct inner --template /tmp/root.tar.gz --storage local --bridge lan --node node1
+vnet forward lan 8080 inner:80
+firewall alias-add cluster office 192.0.2.0/24
+firewall ipset-add cluster admins office,!192.0.2.99
+firewall group-add managed
+firewall add group/managed 'IN SSH(ACCEPT) -source +admins'
+firewall add inner 'GROUP managed'
+firewall add inner 'IN Web(ACCEPT) # the shop'
+firewall enable inner
+rule add home prefer made --nodes node1:2,node2:1
+rule add spread apart web db
+storage add vault dir --path /srv/shared/vault --shared --content backup
+backup key-create main
+backup encrypt vault main
+backup run inner --storage vault
+backup run mirrored --storage vault
+pool add team
+pool set team --private --max-cores 3 --max-memory 256M --max-disk 64M --max-backups 5
+vnet add teamnet --subnet 10.40.0.0/24 --nat --pool team
+@root user add anna --sshkeys /tmp/key.pub --role operator --shell
+@root user add ben --sshkeys /tmp/key.pub --role admin --pool team
+role set anna admin --guest web
+@ben guest create vm rented --memory 32M --cores 1 --disk 8M --storage local --bridge teamnet --node node1
+@ben backup run rented --storage common
+@ben token add deploy --role operator
+guest create ct imaged --template local:root.tar.gz --storage local --format raw --disk 16M --node node1
+backup run imaged --storage common
+guest create ct app --template /tmp/app.tar --storage local --bridge none --node node1
+guest create vm gone --number 150 --memory 32M --disk 8M --storage local --node node1
+guest delete gone --confirm gone
+guest create vm giver --number 151 --memory 32M --disk 8M --storage local --node node1
+guest create vm taker --number 152 --memory 32M --disk 0 --node node1
+guest disk-detach giver sda
+guest disk-attach taker local:images/vm-151-disk-0.qcow2
+guest create ct service --template /tmp/app.tar --storage local --bridge none --node node1 --volume /srv:16M
+guest set service --env 'WORD=a, "b"' --workdir /srv --stop-signal SIGKILL --restart on-failure --run-as 0:44
+guest set service --command "sh -c 'echo $WORD $PWD $(/bin/busybox id -g) >>starts; exec /bin/busybox sleep 9999'"
+guest start service
+guest exec service -- /bin/busybox sh -c 'until [ -s /srv/starts ]; do /bin/busybox sleep 0.1; done'
+guest stop service
+guest create vm diary --memory 32M --disk 8M --storage common --node node2
+guest set diary --memory 48M
+guest migrate diary node1 --yes
+guest autostart diary false --without-quorum
+guest snapshot diary mine
+snapshot protect diary mine
+snapshot job-add often 03:15 --guests diary --keep-last 1 --max-used 100 --expendable
+snapshot job-run often
+guest create vm moody --memory 64M --disk 8M --storage local --node node1
+guest set moody --balloon-min 32M --check tcp:443
+guest snapshot moody before
+snapshot protect moody before --admin-only
+guest set moody --bridge lan
+guest create vm wide --memory 2T --disk 0 --node node1
+guest set taker --pool team
+guest device-add inner /srv/shared/bound --target /bound
+backup run inner --storage common --notes 'by hand'
+backup verify --storage common --quick
+schedule add undo 05:30 guest.rollback --with guest=moody,snapshot=before
+schedule add even 05:40 cluster.balance --node any
+schedule add twice 06:00,18:00 backup.verify --with storage=common
+@root user add eve --sshkeys /tmp/key.pub --role admin
+@eve schedule add hers 05:50 guest.shutdown --with guest=moody
+guest create ct noisy --template /tmp/app.tar --storage local --bridge none --node node1
+guest set noisy --command "sh -c 'echo last $((1+1)) words; exit 3'"
+cluster settings --http-proxy http://127.0.0.1:9 --no-proxy 127.0.0.1,example.org --compat 0.2
 -H node3 node drain node3 --targets node2 --yes
 """
 # Answers that must come again, value for value.
@@ -154,47 +172,51 @@ event ls
 task ls
 guest definition web
 guest definition box
-+guest definition made
-+guest definition tiny
-+guest fields made
-+guest fields tiny
-+guest snapshots web
-+guest snapshots tiny
-+pool ls
-+storage ls
-+backup ls
-+backup jobs
-+schedule ls
-+notify ls
-+token ls
-+ha ls
-++replica ls
-++vnet ls
-++vnet forwards
-++vnet addresses lan
-++zone ls
-++firewall ls inner
-++firewall show cluster
-++rule ls
-++backup keys
-+++user ls
-+++pool usage team
-+++volume ls
-+++guest definition imaged
-+++guest definition app
-+++guest fields imaged
-+++@ben backup ls
-+++@ben token ls
-++++guest definition service
-++++guest spec service
-++++snapshot jobs
-++++snapshot ls
-++++guest snapshots diary
-++++guest history diary
-++++guest history tiny
-++++@ben guest history rented
+guest definition made
+guest definition tiny
+guest fields made
+guest fields tiny
+guest snapshots web
+guest snapshots tiny
+pool ls
+storage ls
+backup ls
+backup jobs
+schedule ls
+notify ls
+token ls
+ha ls
+replica ls
+vnet ls
+vnet forwards
+vnet addresses lan
+zone ls
+firewall ls inner
+firewall show cluster
+rule ls
+backup keys
+user ls
+pool usage team
+volume ls
+guest definition imaged
+guest definition app
+guest fields imaged
+@ben backup ls
+@ben token ls
+guest definition service
+guest spec service
+snapshot jobs
+snapshot ls
+guest snapshots diary
+guest history diary
+guest history tiny
+@ben guest history rented
+@ben guest history taker
+guest definition wide
+guest spec moody
+guest snapshots moody
 """
-# A program, run afterwards: each line must end with the same status and the same fields.
+# A program, run afterwards: each line must end with the same status.
 PROGRAM = """
 whoami
 node ls
@@ -218,46 +240,42 @@ guest migrate db node1 --with-disks --plan
 -H node3 node undrain node3 --yes
 guest rename db db2
 role remove rita
-+guest disks web
-+guest removal web
-+volume ls
-+guest rollback web first
-+guest rollback tiny first
-+guest clone model copy
-+backup verify --storage common
-+backup run tiny --storage common
-+backup job-set nightly --keep-daily 7
-+schedule run weekly
-+ha remove made
-+token remove robot
-++replica run mirrored
-++firewall check 192.0.2.7 inner tcp/22
-++firewall remove inner 0
-++vnet unforward lan 8080
-++rule remove spread
-++backup verify --storage vault
-++backup run inner --storage vault
-+++@ben guest show rented
-+++@ben guest show web
-+++@ben guest set rented --memory 64M
-+++@ben guest set rented --memory 512M
-+++@anna guest set web --memory 48M
-+++@anna guest set taker --memory 48M
-+++guest disk-resize imaged / 24M
-+++guest start app
-+++user rm anna
-++++guest start service
-++++snapshot job-set often --keep-last 1
-++++guest tune web --plan
+guest disks web
+guest removal web
+volume ls
+guest rollback web first
+guest rollback tiny first
+guest clone model copy
+backup verify --storage common
+backup run tiny --storage common
+backup job-set nightly --keep-daily 7
+schedule run weekly
+ha remove made
+token remove robot
+replica run mirrored
+firewall check 192.0.2.7 inner tcp/22
+firewall remove inner 0
+vnet unforward lan 8080
+rule remove spread
+backup verify --storage vault
+backup run inner --storage vault
+@ben guest show rented
+@ben guest show web
+@ben guest set rented --memory 64M
+@ben guest set rented --memory 512M
+@anna guest set web --memory 48M
+@anna guest set taker --memory 48M
+guest disk-resize imaged / 24M
+guest start app
+user rm anna
+guest start service
+snapshot job-set often --keep-last 1
+guest tune web --plan
 """
-KEPT = ["etc/corosync/authkey", "etc/corosync/corosync.conf", "etc/gantry/gantryd.yaml", "etc/gantry/secret.key",
-        "etc/libvirt/qemu", "etc/libvirt/libvirtd.conf", "etc/subuid", "etc/subgid", "var/lib/corosync",
-        "var/lib/gantry", "var/lib/libvirt/images", "var/lib/libvirt/qemu/snapshot", "var/lib/lxc"]
 
 
 def commands(text):
-    too_new = {"preview": ("+",), "0.1.0": ("++",), "0.2.0": ("+++",), "0.3.0": ("++++",)}.get(NAME, ())
-    return [line.lstrip("+") for line in text.strip().splitlines() if not line.startswith(too_new)]
+    return text.strip().splitlines()
 
 
 def save(name, value):
@@ -270,13 +288,13 @@ def fill(lab):
         lab.sh(BY_HAND + guests, node=node)
     lib.until(lambda: len(must(lab, "cluster guests")) == 5, "the cluster knows the guests")
     lab.run("gantry", "cluster", "console-settings", "set", "/srv/shared/console.yaml")
-    if "user ls" in commands(SAME):
-        lab.sh(MEDIA)
+    lab.sh(MEDIA)
     for line in commands(FILL):
         must(lab, line)
-    if "snapshot jobs" in commands(SAME):
-        lib.until(lambda: len(must(lab, "guest snapshots diary")) == 2, "the job has taken a snapshot")
-        lib.until(lambda: must(lab, "snapshot jobs")[0]["state"] not in (None, "running"), "the job has ended")
+    ask(lab, "guest start noisy")
+    lib.until(lambda: "last 2 words" in ask(lab, "event ls")[2], "an event quotes the application")
+    lib.until(lambda: len(must(lab, "guest snapshots diary")) == 2, "the job has taken a snapshot")
+    lib.until(lambda: must(lab, "snapshot jobs")[0]["state"] not in (None, "running"), "the job has ended")
     lab.rpc().await_tasks()
     load = must(lab, "node history hour")["series"]["load"][:-1]
     lab.agent_restart()  # which writes the history
@@ -304,65 +322,42 @@ def interrupt_live_restore(lab):
     return vm
 
 
-def pack(lab, target):
-    """As a loss of power would leave it, with SQLite's logs. Copies of busybox are emptied; the test refills them."""
-    with tempfile.TemporaryDirectory() as directory:
-        for node in NODES:
-            lab.fault("stop", "gantryd", node)
-        lab.sh(EMPTY_BUSYBOX)
-        for node, paths in [(node, KEPT) for node in NODES] + [("node1", ["srv/shared"])]:
-            ended = lab.try_run("tar", "-C", "/", "-c", "--sparse", "--numeric-owner", "--ignore-failed-read", *paths,
-                                node=node, text=False)
-            pathlib.Path(directory, f"{node if paths is KEPT else 'shared'}.tar").write_bytes(ended.stdout)
-        for node in NODES:
-            lab.fault("cont", "gantryd", node)
-        lab.sh(REFILL_BUSYBOX)
-        shutil.make_archive(str(target), "xztar", directory)
-
-
-def record_script(lab):
-    steps = script.run(lab, script.commands(NAME))
-    for step in steps:
-        lib.note(f"{step['status']} {step['command']} {step.pop('said')}")
-    save("script.json", steps)
-
-
-def record_states(lab):
-    steps = [states.run(lab, line) for line in states.commands(NAME)]
-    for step in steps:
-        lib.note(f"{step['command']}\n{step.pop('said')}")
-    save("states.json", steps)
-
-
-def record_bucket(lab):
-    save("bucket.json", bucket.record(lab, HERE / NAME / "bucket.tar.xz"))
-
-
 def record_data(lab):
     target = HERE / NAME
     load = fill(lab)
     same = {line: must(lab, line) for line in commands(SAME)}
     same["audit ls"] = [entry for entry in same["audit ls"] if "id" in entry]  # without the store's copies
-    restoring = interrupt_live_restore(lab) if "snapshot jobs" in same else None
-    pack(lab, target / "data")
-    if restoring:
-        restoring.finish(lab.rpc())
-        restoring.verify(lab.rpc())
+    restoring = interrupt_live_restore(lab)
+    packed = files.pack(lab, NODES, target / "data")
+    restoring.finish(lab.rpc())
+    restoring.verify(lab.rpc())
 
     program = []
     for line in commands(PROGRAM):
-        status, answer, said = ask(lab, line)
+        status, _, said = ask(lab, line)
         lib.note(f"{status} {line} {said.splitlines()[-1] if status else ''}")
-        program.append({"command": line, "status": status, "fields": sorted(fields(answer))})
-    recorded = {"time": int(time.time()), "network": int(lab("addr", "node1").split(".")[2]), "load": load,
-                "same": same, "program": program}
-    if restoring:
-        recorded["live_restore"] = {"backup": restoring.backup, "md5": hashlib.md5(restoring.disks["vda"]).hexdigest()}
-    save("answers.json", recorded)
-    lib.check(f"{NAME} is recorded", subprocess.run(["xz", "-t", target / "data.tar.xz"], check=False).returncode == 0)
+        program.append({"command": line, "status": status})
+    restore = {"backup": restoring.backup, "md5": hashlib.md5(restoring.disks["vda"]).hexdigest()}
+    save("answers.json", {**packed, "load": load, "same": same, "program": program, "live_restore": restore})
+
+
+def record_lvm():
+    """The kernel lab's files are gone with it, but for those in $LAB_LOGS."""
+    if "KERNEL_LAB" in os.environ:
+        kernel_lab.run(lambda lab: lvm.record(lab, f"{os.environ['LAB_LOGS']}/lvm.tar.xz"))
+    with tempfile.TemporaryDirectory(dir="/var/tmp") as logs:
+        subprocess.run([kernel_lab.BOOT, sys.executable, __file__, TREE, NAME, PART],
+                       env={**os.environ, "LAB_LOGS": logs}, check=True)
+        shutil.copy(f"{logs}/lvm.tar.xz", HERE / NAME)
+
+
+def record_scene(module, cluster):
+    lib.run(lambda lab: save(f"{PART}.json", module.record(lab, HERE / NAME / PART)), len(module.NODES), cluster)
 
 
 (HERE / NAME).mkdir(exist_ok=True)
-record, nodes = {"data": (record_data, 3), "script": (record_script, 1), "states": (record_states, 2),
-                 "bucket": (record_bucket, 1)}[PART]
-lib.run(record, nodes=nodes, cluster=nodes > 1)
+{"data": lambda: lib.run(record_data, nodes=3, cluster=True),
+ "bucket": lambda: lib.run(lambda lab: save("bucket.json", bucket.record(lab, HERE / NAME / "bucket.tar.xz"))),
+ "second_site": lambda: record_scene(second_site, cluster=False),
+ "lost_nodes": lambda: record_scene(lost_nodes, cluster=True),
+ "lvm": record_lvm}[PART]()

@@ -56,18 +56,10 @@ def make_guests(lab, root):
          bridge="none", iso="local:template/iso/tiny.iso")
 
 
-def surface(kind):
-    """The facts of this build that begin with that word, each as a list of the words after it."""
-    text = subprocess.run([os.path.join(lib.BUILD, "tests/compat/surface")], capture_output=True, text=True,
-                          check=True).stdout
-    return [line.split()[1:] for line in text.splitlines() if line.startswith(kind + " ")]
-
-
 def routes():
     """{(verb, path): [required parameter]}"""
-    facts = surface("route")
-    return {(verb, path): [fact[3] for fact in facts if fact[:3] == [verb, path, "requires"]]
-            for verb, path, *rest in facts if not rest}
+    text = subprocess.check_output([os.path.join(lib.BUILD, "tests/e2e/routes-probe")], text=True)
+    return {(verb, path): required for verb, path, *required in map(str.split, text.splitlines())}
 
 
 def paths_of(pattern, **values):

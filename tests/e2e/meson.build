@@ -1,6 +1,7 @@
 executable('driver-probe', 'driver_probe.c', include_directories: root_inc, dependencies: [guest, libm])
 executable('volume-probe', 'volume_probe.c', include_directories: root_inc, dependencies: [storage])
 executable('bucket-probe', 'bucket_probe.c', include_directories: root_inc, dependencies: [backup])
+executable('routes-probe', 'routes_probe.c', include_directories: root_inc, dependencies: [proxmox])
 shared_module('valgrind-locks', 'valgrind_locks.c', name_prefix: '')
 if build_console
   executable('connection-probe', 'connection_probe.c', include_directories: root_inc, dependencies: [connection])

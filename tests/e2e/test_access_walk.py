@@ -2,18 +2,15 @@
 """test_access_walk.py - a tenant's random operations never take more than the quota.
 
 After each step, the real resources (tenant_probe.py) must be within the quota and equal to pool.usage. A plan must
-agree with its operation, and a change of cores or memory that fits must be allowed.
-$RELEASE=0.3.0 walks that release."""
+agree with its operation, and a change of cores or memory that fits must be allowed."""
 # long: 1,000 steps
 import collections
 import itertools
 import json
-import os
 import re
 import subprocess
 
 import lib
-import releases
 from making import MIB
 from tenant_site import attempt, occupy_memory, prepare, tenant, usage
 
@@ -209,11 +206,8 @@ class Walk:
 
 
 def test(lab):
-    if release := os.environ.get("RELEASE"):
-        os.environ["BUILD"] = str(releases.build(releases.COMMITS[release]))
-    lab("up", "--apart", 1)
     prepare(lab)
     Walk(lab).run(lib.rounds(1000, 80))
 
 
-lib.run(test, nodes=0)
+lib.run(test)

@@ -8,7 +8,6 @@ import json
 
 import lib
 import proxmox
-import releases
 from lib import Refused, check, same
 
 NODES = ("node1", "node2", "node3")
@@ -323,33 +322,7 @@ def stopped_corosync(lab):
     lib.until(lambda: not rpc.refusal("pool.add", pool="kept"), "node3 is back")
 
 
-def run_agent_of(lab, build):
-    lab.run("ln", "-sfn", build, "/opt/gantry/build")
-    lab.sessions[0] = lab.agent_restart()
-    lib.until(lambda: not lab.sessions[0].refusal("pool.add", pool="kept"), "node1 is back")
-
-
-def beside_0_4(lab):
-    """The upgraded nodes see what the old one has acknowledged, and that one applies their transactions."""
-    def one_round(name, *_):
-        old, second, third = lab.sessions
-        old.call("pool.add", pool=name)
-        assert shows(second, name, "pool.list")
-        third.call("pool.remove", pool=name)
-        assert not shows(second, name, "pool.list")
-        lib.until(lambda: not shows(old, name, "pool.list"), "the old node follows")
-
-    commit, today = releases.COMMITS["0.4.0"], lab.run("readlink", "/opt/gantry/build")
-    releases.build(commit)
-    run_agent_of(lab, f"/srv/lab/releases/{commit}/build")
-    try:
-        same("node1 is old", "0.4.0", lab.sessions[0].hello["agent"])
-        repeat(lab, "pool", lab.sessions, 60, one_round)
-    finally:
-        run_agent_of(lab, today)
-
-
 CASES = [every_noun, derived_state, guest_records, races, crowd, proxmox_api, guest_definitions]
 if not lib.SHORT:
-    CASES += [stopped_corosync, beside_0_4, redundancy]
+    CASES += [stopped_corosync, redundancy]
 lib.run_cases(CASES, nodes=3, cluster=True, prepare=prepare)

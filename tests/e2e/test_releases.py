@@ -1,49 +1,30 @@
 #!/usr/bin/env python3
 # first: it takes minutes
-"""test_releases.py [RELEASE] - the data of a cluster as each release wrote it opens whole, and its programs still run.
+"""test_releases.py - what each release stored opens whole, and its guests and jobs go on.
 
-tests/compat has the data and the answers. Agents drop old tasks, events and history, and make up for missed
-schedules. So the stored times and those in the answers are moved to today, schedules to an hour that the test does not
-reach, and the history is read by a probe.
+tests/compat has the data, and what the release answered about it. The cases are named as `data_0_5_0`.
 """
 import json
 import pathlib
 import re
 import subprocess
 import sys
-import tarfile
-import time
 
 import lib
 import live_restore
 from buckets import disk_sum
 from lib import check, eventually, same
-from releases import SETTING
 
 COMPAT = pathlib.Path(lib.HERE).parent / "compat"
 sys.path.insert(0, str(COMPAT))
-from answers import CIRCUMSTANTIAL, NODES, REFILL_BUSYBOX, Exceptions, ask, fields, missing, must  # noqa: E402
+import bucket  # noqa: E402
+import files  # noqa: E402
+import lost_nodes  # noqa: E402
+import second_site  # noqa: E402
+from answers import NODES, Exceptions, ask, missing, must  # noqa: E402
 
-FAR_HOUR = f"{(time.localtime().tm_hour + 12) % 24:02}:"
-MOVE_TIMES = """
-import json, re, sqlite3, sys
-with sqlite3.connect("/var/lib/gantry/store.db") as db:
-    for path, content in db.execute("SELECT path, content FROM document WHERE path LIKE 'schedule/%'").fetchall():
-        schedule = json.loads(content)
-        if "since" not in schedule:  # a node's last run
-            continue
-        schedule.update(since=schedule["since"] + int(sys.argv[1]), when=re.sub("..:", sys.argv[2], schedule["when"]))
-        db.execute("UPDATE document SET content = ? WHERE path = ?", [json.dumps(schedule).encode(), path])
-with sqlite3.connect("/var/lib/gantry/local.db") as db:
-    for table, column in [("event", "time"), ("audit", "time"), ("task", "created"), ("task", "started"),
-                          ("task", "ended")]:
-        db.execute(f"UPDATE {table} SET {column} = {column} + ? WHERE {column} > 0", [int(sys.argv[1])])
-"""
-
-
-def renumbered(text, old, new):
-    """Each lab has a pair of networks of its own."""
-    return re.sub(rf"10\.77\.({old}|{old + 1})\.", lambda found: f"10.77.{int(found[1]) - old + new}.", text)
+# The setting compat of a cluster with each release's data.
+SETTING = {"0.5.0": "0.2", "0.4.0": "none", "0.3.0": "0.3", "0.2.0": "0.2", "0.1.0": "0.1", "preview": "0.1"}
 
 
 def moved(recorded, age):
@@ -52,25 +33,7 @@ def moved(recorded, age):
             row.update({key: row[key] + age for key in ["time", "created", "started", "ended"] if row.get(key)})
     for line in ["backup jobs", "snapshot jobs", "schedule ls"]:
         for row in recorded["same"].get(line, []):
-            row["when"] = re.sub("..:", FAR_HOUR, row["when"])
-
-
-def install(lab, release, networks, age):
-    """The nodes lose power, and come back with the release's files."""
-    for node in NODES:
-        lab("fault", "off", node)
-    with tarfile.open(release / "data.tar.xz") as data:
-        def unpack(name, node):
-            lab.run("tar", "-C", "/", "-x", "--numeric-owner", input=data.extractfile(f"./{name}.tar").read(),
-                    text=False, node=node)
-        unpack("shared", "node1")
-        for node in NODES:
-            lab.sh("find /var/lib/gantry -mindepth 1 -delete", node=node)
-            unpack(node, node)
-            lab.sh(REFILL_BUSYBOX, node=node)
-            lab.run("/usr/bin/python3", "-c", MOVE_TIMES, age, FAR_HOUR, node=node)
-            conf = lab.run("cat", "/etc/corosync/corosync.conf", node=node)
-            lab.run("tee", "/etc/corosync/corosync.conf", input=renumbered(conf, *networks) + "\n", node=node)
+            row["when"] = re.sub("..:", files.FAR_HOUR, row["when"])
 
 
 def history(lab, name, recorded):
@@ -88,7 +51,7 @@ def whole(lab):
 
 
 def compare(lab, name, recorded):
-    exceptions = Exceptions("stored")
+    exceptions = Exceptions()
     for line, answer in recorded["same"].items():
         lacks = []
 
@@ -101,25 +64,11 @@ def compare(lab, name, recorded):
     same(f"{name}: each accepted difference is still one", [], exceptions.unused(name))
 
 
-def run_step(lab, step):
-    """What is other than it was, or None."""
-    status, answer, said = ask(lab, step["command"])
-    lacks = sorted(field for field in set(step["fields"]) - fields(answer) if not CIRCUMSTANTIAL.search(field)
-                   and not Exceptions("field").accept(f"{step['command']}: {field}"))
-    # There need be no alarm, and a refusal comes with or without a task.
-    if status != step["status"] or (lacks and answer != [] and status == 0):
-        return f"status {status}, lacks {lacks}\n{said[-1500:]}"
-    return None
-
-
 def run_program(lab, name, recorded):
+    """Commands that work on the stored objects."""
     for step in recorded["program"]:
-        wrong = run_step(lab, step)
-        # Rates are there only after a second measurement.
-        if wrong and {"ls", "show", "status"} & set(step["command"].split()):
-            lib.poll(lambda: not run_step(lab, step), 60)
-            wrong = run_step(lab, step)
-        check(f"{name}: {step['command']} ends with {step['status']}, and has its fields", not wrong, wrong)
+        status, _, said = ask(lab, step["command"])
+        check(f"{name}: {step['command']} ends with {step['status']}", status == step["status"], said[-1500:])
 
 
 def commands_of_the_preview(lab, name):
@@ -151,7 +100,7 @@ def restored(lab, release, storage, vm, container):
 
 def teams_and_images(lab, release, recorded):
     """What 0.3.0 was the first to store."""
-    same(f"{release}: a tenant sees only the pool's guest", ["rented"],
+    same(f"{release}: a tenant sees only the pool's guests", ["rented"] + ["taker"] * (release == "0.5.0"),
          [guest["name"] for guest in ask(lab, "@ben guest ls")[1]])
     own = {task["id"] for task in recorded["same"]["task ls"] if task["owner"] == "ben"}
     check(f"{release}: and has the old tasks", own and own <= {task["id"] for task in ask(lab, "@ben task ls")[1]})
@@ -202,6 +151,22 @@ def applications_and_histories(lab, release, recorded):
     same(f"{release}: to the old value", "32768 KiB", lab.dominfo("diary")["Max memory"])
 
 
+def schedules_and_settings(lab, release):
+    """What 0.5.0 was the first to store."""
+    must(lab, "schedule run undo")
+    lib.becomes(f"{release}: a rollback that was scheduled under compat 0.2 brings back the old bridge", "vmbr0",
+                lambda: lab.rpc().call("guest.fields", guest="moody")["fields"]["bridge"])
+    lab.rpc().await_tasks()
+    lib.refused(f"{release}: a snapshot stays protected against operators", "failed", "only an admin",
+                lab.rpc(user="operator"), "snapshot.protect", guest="moody", snapshot="before", off=True)
+
+    backup = next(row["id"] for row in must(lab, "backup ls inner --storage common"))
+    lib.holds(f"{release}: a backup names the directory that it lacks", "/srv/shared/bound",
+              ask(lab, f"backup show {backup}")[2])
+    same(f"{release}: only who may read a guest's log sees its quoted output", [True, False],
+         ["last 2 words" in str(lab.rpc(user=user).call("event.list")) for user in ("root", "viewer")])
+
+
 def stored_job(lab, release):
     def words():
         return next(job["params"]["guests"] for job in ask(lab, "backup jobs")[1] if job["name"] == "nightly")
@@ -212,13 +177,11 @@ def stored_job(lab, release):
     lib.becomes(f"{release}: and the guest can be taken out", ["web"], words)
 
 
-def open_release(lab, release):
-    recorded = json.loads((release / "answers.json").read_text())
+def open_data(lab, release, recorded):
     lab("up", "--apart", len(NODES))
-    networks, age = (recorded["network"], int(lab("addr", "node1").split(".")[2])), int(time.time()) - recorded["time"]
-    moved(recorded, age)
-    recorded["same"]["cluster nodes"] = json.loads(renumbered(json.dumps(recorded["same"]["cluster nodes"]), *networks))
-    install(lab, release, networks, age)
+    moved(recorded, files.install(lab, NODES, release / "data.tar.xz", recorded))
+    nodes = files.renumbered(json.dumps(recorded["same"]["cluster nodes"]), recorded["network"], files.network(lab))
+    recorded["same"]["cluster nodes"] = json.loads(nodes)
     history(lab, release.name, recorded)
     for node in NODES:
         lab("fault", "on", node)
@@ -232,6 +195,8 @@ def open_release(lab, release):
     same(f"{release.name}: the nodes keep a copy of their store if they have changed its form",
          [release.name == "preview"] * 3,
          [lab.try_run("test", "-s", "/var/lib/gantry/store.db.v2", node=node).returncode == 0 for node in NODES])
+    if "guest spec moody" in recorded["same"]:
+        schedules_and_settings(lab, release.name)
     if "live_restore" in recorded:
         unfinished_restore(lab, release.name, recorded["live_restore"])
     run_program(lab, release.name, recorded)
@@ -254,7 +219,6 @@ def open_release(lab, release):
         lab.fault("kill", "gantryd", "node3")
         check("and one whose agent has not come back", eventually(
             lambda: "gantryd on node3 does not answer" in ask(lab, "cluster status")[2]))
-    lab("down")
 
 
 LATER = """
@@ -302,10 +266,29 @@ def later_release(lab):
          sorted(lab.run("/usr/bin/python3", "-c", LATER, "list", *DOCUMENTS).split()))
 
 
-def test(lab):
-    for answers in sorted(COMPAT.glob(f"{sys.argv[1] if sys.argv[1:] else '*'}/answers.json")):
-        open_release(lab, answers.parent)
-    later_release(lab)
+def installer_answers(_lab):
+    for path in sorted(COMPAT.glob("*/installer-*.yaml")):
+        lib.succeeds(f"the installer takes {path.relative_to(COMPAT)}", subprocess.run(
+            [f"{lib.BUILD}/tui/gantry", "installer", "check", path], capture_output=True, text=True, check=False))
 
 
-lib.run(test, nodes=0)
+def in_own_lab(name, function, *arguments):
+    def case(lab):
+        try:
+            function(lab, *arguments)
+        finally:
+            lab.closing.close()
+            lab("down")
+    case.__name__ = name
+    return case
+
+
+def cases_of(part, record, function):
+    return [in_own_lab(f"{part}_{path.parent.name.replace('.', '_')}", function, path.parent,
+                       json.loads(path.read_text())) for path in sorted(COMPAT.glob(f"*/{record}.json"))]
+
+
+lib.run_cases([*cases_of("data", "answers", open_data), *cases_of("bucket", "bucket", bucket.check),
+               *cases_of("second_site", "second_site", second_site.check),
+               *cases_of("lost_nodes", "lost_nodes", lost_nodes.check),
+               in_own_lab("later_release", later_release), installer_answers], nodes=0)

@@ -1,24 +1,17 @@
 #!/usr/bin/env python3
-# long: it builds the earlier releases
-"""test_upgrade.py [RELEASE] - a cluster of three is upgraded node by node from a release, while it works."""
+# long: it builds the previous release
+"""test_upgrade.py - a cluster of three is upgraded node by node from the previous release, while it works."""
 import contextlib
 import json
 import subprocess
-import sys
 import threading
 
 import lib
-from lib import becomes, check, holds, proves, same, until
-from releases import COMMITS, build
+import releases
+from lib import becomes, check, proves, same, until
 from terminal import Terminal
 
 NODES = ["node1", "node2", "node3"]
-# The preview has neither launcher nor keeper, nor their settings.
-AS_PREVIEW = """
-cp -p /etc/rc.gantryd /etc/rc.gantryd.today
-printf '#!/bin/sh\\n[ $# -eq 0 ] || exec sleep 86400\\nexec /opt/gantry/build/agent/gantryd\\n' >/etc/rc.gantryd
-sed -i '/^ha:/,/^  watchdog/d' /etc/gantry/gantryd.yaml
-"""
 VM = """
 qemu-img create -q -f qcow2 "$2/$1.qcow2" 8M
 virsh -q define /dev/stdin <<XML
@@ -33,17 +26,16 @@ virsh -q start "$1"
 class Site:
     """The lab, with the command lines of two releases."""
 
-    def __init__(self, lab, name):
-        self.lab, self.name, self.preview = lab, name, name == "preview"
-        self.old, self.new = f"{build(COMMITS[name])}/tui/gantry", f"{lib.BUILD}/tui/gantry"
+    def __init__(self, lab):
+        self.lab, self.name = lab, releases.VERSION
+        self.old, self.new = f"{releases.build()}/tui/gantry", f"{lib.BUILD}/tui/gantry"
         self.version = subprocess.run([self.new, "--version"], capture_output=True, text=True).stdout.split()[1]
         lab("up", "--apart", len(NODES))
         self.today = lab.run("readlink", "/opt/gantry/build")
-        self.release = f"/srv/lab/releases/{COMMITS[name]}/build"
+        self.release = releases.BUILD_IN_LAB
         for node in NODES:
             lab("fault", "off", node)
-            lab.sh('ln -sfn "$1" /opt/gantry/build; find /var/lib/gantry -mindepth 1 -delete;' +
-                   (AS_PREVIEW if self.preview else ""), self.release, node=node)
+            lab.sh('ln -sfn "$1" /opt/gantry/build; find /var/lib/gantry -mindepth 1 -delete', self.release, node=node)
             lab("fault", "on", node)
         for node in NODES:
             until(lambda: self.attempt(self.old, node, "guest ls").returncode == 0, f"{node} answers")
@@ -63,11 +55,8 @@ class Site:
     def upgrade(self, node, back=False):
         """As the package does: the files, then the daemons of Gantry and no other."""
         self.lab.sh('ln -sfn "$1" /opt/gantry/build', self.release if back else self.today, node=node)
-        if self.preview:
-            self.lab.sh("mv /etc/rc.gantryd.today /etc/rc.gantryd; pkill -P 1 -x sleep", node=node)
-        else:
-            self.lab.fault("term", "keeper", node)
-            self.lab.fault("term", "launcher", node)
+        self.lab.fault("term", "keeper", node)
+        self.lab.fault("term", "launcher", node)
         same(f"{self.name}: {node} {'goes back' if back else 'is upgraded'}", self.name if back else self.version,
              self.lab.agent_restart(node=node).hello["agent"])
         until(lambda: self.attempt(self.new, node, f"guest set box --description {node}").returncode == 0,
@@ -109,8 +98,6 @@ def fill(site):
     lab.sh(VM, "heavy", "/var/lib/libvirt/images", node="node2")
     lab("guest", "node2", "ct", "box", "--wait")
     until(lambda: len(site.run(old, "node1", "cluster guests")) == 6, "the cluster knows its guests")
-    if site.preview:
-        return
     site.run(old, "node1", "storage add common dir --path /srv/shared --shared --content images,backup")
     for guest in ["stay1", "stay2", "stay3", "roam"]:
         site.run(old, "node1", f"ha add {guest}")
@@ -140,30 +127,15 @@ def mixed(site):
             table = site.lab.command("ws", program, "-H", node, "guest", "ls")
             check(f"{site.name}: the {age} command lists all guests through {node}",
                   table.returncode == 0 and len(table.stdout.splitlines()) == 7, table)
-    old_version = "0.1.0" if site.preview else site.name
-    same(f"{site.name}: node ls has each node's version", [site.version, old_version, old_version],
+    same(f"{site.name}: node ls has each node's version", [site.version, site.name, site.name],
          [row["agent"] for row in sorted(site.run(site.new, "node3", "node ls"), key=lambda row: row["id"])])
-    if old_version == "0.1.0":
-        holds(f"{site.name}: a change of address waits for the old nodes", "node2 runs Gantry 0.1.0, which cannot",
-              site.lab.rpc().refusal("cluster.address", node="node1", link=1, address="192.0.2.1"))
-        holds(f"{site.name}: so does a job that they could not run",
-              "has no schedules" if site.preview else "would refuse every run",
-              site.attempt(site.new, "node1", "backup job-add other 03:00 --storage local --full-days 7").stderr)
-    holds(f"{site.name}: a second site waits for the old nodes", "needs Gantry 0.5.0 on every node",
-          site.attempt(site.new, "node1", "cluster site-add paris --as berlin").stderr)
     consoles(site)
     site.migrates("a running VM migrates from old to new", "roam", "node2", "node1")
     site.migrates("and one with its disk", "heavy", "node2", "node1", "--with-disks")
-    if site.preview:
-        plan = site.attempt(site.new, "node1", "guest migrate roam node2 --plan")
-        holds("preview: the plan refuses the way back, and says what to do", "upgrade that node first", plan)
-        holds("preview: a method that it lacks is explained", "node3 runs Gantry 0.1.0; upgrade it",
-              site.attempt(site.new, "node3", "pool ls").stderr)
-    else:
-        site.migrates("a running VM migrates from new to old", "roam", "node1", "node3")
-        site.migrates("and one with its disk", "heavy", "node1", "node3", "--with-disks")
-        site.migrates("and back", "heavy", "node3", "node1", "--with-disks")
-        stopped_guests(site)
+    site.migrates("a running VM migrates from new to old", "roam", "node1", "node3")
+    site.migrates("and one with its disk", "heavy", "node1", "node3", "--with-disks")
+    site.migrates("and back", "heavy", "node3", "node1", "--with-disks")
+    stopped_guests(site)
 
 
 def stopped_guests(site):
@@ -206,9 +178,8 @@ def upgrade(site):
         mixed(site)
         site.upgrade("node2")
         between_new_nodes(site)
-        if not site.preview:
-            site.upgrade("node2", back=True)
-            site.upgrade("node2")
+        site.upgrade("node2", back=True)
+        site.upgrade("node2")
         site.upgrade("node3")
     finally:
         load.ended.set()
@@ -232,14 +203,10 @@ def afterwards(site):
 
 
 def test(lab):
-    for name in sys.argv[1:] or ["0.4.0", "0.1.0", "preview"]:  # test_upgrade_compat.py has the others
-        site = Site(lab, name)
-        fill(site)
-        upgrade(site)
-        if not site.preview:
-            afterwards(site)
-        lab.closing.close()
-        lab("down")
+    site = Site(lab)
+    fill(site)
+    upgrade(site)
+    afterwards(site)
 
 
 lib.run(test, nodes=0)

@@ -62,6 +62,7 @@ if build_agent
     ['guest/kvm_cpu', [guest]],
     ['storage/secret', [storage]],
     ['store/local', [local]],
+    ['store/migrations', [local]],
     ['guest/lxc', [guest]],
     ['guest/lxc_cpuset', [guest]],
     ['wire/methods', [agent]],
