@@ -636,6 +636,7 @@ static void open_console_or_exec_stream(Request *request, GuestStreamKind kind)
                                      .rows = (int)console.rows,
                                      .columns = (int)console.columns,
                                      .command = exec.command.items,
+                                     .is_framed = exec.framed,
                                      .timeout = (int)WIRE_OR(exec, timeout, SECONDS_EXEC)},
                     &error);
     request_finish(request, stream ? json_pack("{s:s}", "stream", stream) : NULL, error);

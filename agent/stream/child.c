@@ -23,6 +23,7 @@
     X(INTEGER, port)                                                                           \
     X(STRINGS, addresses)                                                                      \
     X(BOOLEAN, kills_late)                                                                     \
+    X(BOOLEAN, framed)                                                                         \
     X(BOOLEAN, take)                                                                           \
     X(INTEGER, rows) X(INTEGER, columns) X(STRINGS, command) X(INTEGER, timeout)
 WIRE_STRUCT(StreamOrder, stream_order, STREAM_ORDER)
@@ -77,6 +78,7 @@ static gboolean run_stream_request(const json_t *request, StreamReceive receive,
         .data = CHILD_DATA,
         .control = CHILD_CONTROL,
         .kills_late = order.kills_late,
+        .is_framed = order.framed,
     };
     return driver->stream(&settings, order.native, &stream_request, exit_status, error);
 }

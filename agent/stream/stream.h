@@ -29,6 +29,7 @@ typedef struct {
     gboolean take;
     int rows, columns;
     const json_t *command; /* EXEC: array of strings */
+    gboolean is_framed;    /* EXEC: see backend/wire/values/frames.h */
     int timeout;
     /* Describes a stream without a guest: an image upload (storage/upload.h), a file download
      * (backup/files.h) or a relay (backend/import/relay.h); or NULL. */

@@ -153,6 +153,7 @@ typedef struct {
     int data;                   /* descriptor that carries the stream in both directions */
     int control;                /* descriptor: lines "resize ROWS COLUMNS", or -1 */
     gboolean kills_late;        /* EXEC: kill the program at the timeout, also in a VM */
+    gboolean is_framed;         /* EXEC without a terminal: output as in wire/values/frames.h */
 } GuestStreamRequest;
 
 /* A TCP port of a running guest. */

@@ -135,7 +135,7 @@ static const Command commands[] = {
     {"guest", "console", command_console, "guest.console"},
     {"guest", "logs", command_guest_logs, "guest.logs", OWN(GUEST_LOGS)},
     {"guest", "shell", command_console, "guest.shell"},
-    {"guest", "exec", command_exec, "guest.exec", OWN(EXEC)},
+    {"guest", "exec", command_exec, "guest.exec", .without = "framed", OWN(EXEC)},
     {"guest", "migrate", command_guest_migrate, "guest.migrate", .without = "mode",
      OWN(MIGRATE), .several = true, PLANNED,
      .help = "migrates guests to another node of the cluster; shows a plan first"},

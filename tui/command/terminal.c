@@ -2,6 +2,7 @@
 
 #include "backend/base/error.h"
 #include "backend/base/io.h"
+#include "backend/wire/values/frames.h"
 #include "tui/screen/stop.h"
 
 #include <errno.h>
@@ -29,6 +30,7 @@ typedef struct {
     char unsent[CHUNK]; /* input that the stream has not yet taken */
     size_t unsent_length;
     gboolean in_line; /* the last key did not end a line */
+    FrameReader frames;
 } TerminalSession;
 
 void terminal_size(int *rows, int *columns)
@@ -96,6 +98,19 @@ static void watch_input(TerminalSession *session)
                          : g_unix_fd_add(STDIN_FILENO, G_IO_IN | ended, on_input, session);
 }
 
+/* As for a local program, a standard error that is closed does not end the output. */
+static gboolean write_frame(int descriptor, const char *bytes, gsize length, gpointer user)
+{
+    return io_write_all(descriptor, bytes, length) || descriptor == STDERR_FILENO;
+}
+
+static gboolean write_output(TerminalSession *session, const char *bytes, gsize length)
+{
+    if (session->options->framed)
+        return frame_reader_feed(&session->frames, bytes, length, write_frame, NULL);
+    return io_write_all(STDOUT_FILENO, bytes, length);
+}
+
 static gboolean on_output(int descriptor, GIOCondition condition, gpointer user)
 {
     TerminalSession *session = user;
@@ -103,7 +118,7 @@ static gboolean on_output(int descriptor, GIOCondition condition, gpointer user)
     ssize_t got = read(descriptor, bytes, sizeof bytes);
     if (got < 0 && (errno == EINTR || errno == EAGAIN))
         return G_SOURCE_CONTINUE;
-    if (got > 0 && io_write_all(STDOUT_FILENO, bytes, (size_t)got))
+    if (got > 0 && write_output(session, bytes, (size_t)got))
         return G_SOURCE_CONTINUE;
 
     /* The reader may close the pipe, as in `... | head`. */

@@ -11,6 +11,7 @@
 typedef struct {
     gboolean raw;      /* interactive: raw mode, Ctrl-] and resizing; else plain pipes */
     gboolean no_input; /* standard input is not read */
+    gboolean framed;   /* the output comes as in wire/values/frames.h */
     void (*resized)(int rows, int columns, gpointer user); /* may be NULL */
     gpointer user;
 } TerminalOptions;

@@ -9,10 +9,12 @@
 
 #include "backend/guest/kvm/kvm.h"
 #include "backend/wire/foreign.h"
+#include "backend/wire/values/frames.h"
 #include "backend/wire/message.h"
 
 #include <libvirt/libvirt-qemu.h>
 #include <poll.h>
+#include <unistd.h>
 
 enum {
     AGENT_TIMEOUT = 10,   /* seconds for one answer */
@@ -29,7 +31,8 @@ enum {
 /* clang-format off */
 #define EXEC_STATUS(X)                                                                         \
     X(BOOLEAN, exited) X(INTEGER, exitcode) X(INTEGER, signal) X(STRING, out, "out-data")      \
-    X(STRING, err, "err-data")
+    X(STRING, err, "err-data") X(BOOLEAN, out_is_cut, "out-truncated")                         \
+    X(BOOLEAN, err_is_cut, "err-truncated")
 FOREIGN_STRUCT(ExecStatus, exec_status, EXEC_STATUS)
 /* clang-format on */
 
@@ -173,13 +176,38 @@ static void kill_program(KvmDomain *domain, gint64 pid)
     reap_program(domain, pid, &waiter);
 }
 
-static gboolean write_base64_output(const GuestStreamRequest *request, const char *text)
+static gboolean write_output(const GuestStreamRequest *request, int descriptor,
+                             const char *base64)
 {
-    gsize length;
-    if (!text)
+    if (!base64)
         return TRUE;
-    g_autofree guchar *bytes = g_base64_decode(text, &length);
+
+    gsize length;
+    g_autofree guchar *bytes = g_base64_decode(base64, &length);
+    char header[FRAME_HEADER_SIZE];
+    frame_write_header(header, descriptor, (guint32)length);
+    if (request->is_framed && !io_write_all(request->data, header, sizeof header))
+        return FALSE;
+
     return io_write_all(request->data, bytes, length);
+}
+
+static gboolean report_exit(const GuestStreamRequest *request, const ExecStatus *program,
+                            const char *name, int *exit_status, GError **error)
+{
+    /* A client that has stopped reading wants no more. */
+    if (write_output(request, STDOUT_FILENO, program->out))
+        (void)write_output(request, STDERR_FILENO, program->err);
+
+    if (program->out_is_cut || program->err_is_cut)
+        return wire_fail(error, WIRE_ERROR_LIMIT,
+                         "the guest agent of vm %s has kept only a part of the output of %s: "
+                         "copy large files over the network",
+                         name, request->command[0]);
+
+    /* Shell convention: 128 plus the signal number. */
+    *exit_status = (int)(program->signal ? 128 + program->signal : program->exitcode);
+    return TRUE;
 }
 
 gboolean kvm_exec_via_guest_agent(KvmDomain *domain, const GuestStreamRequest *request,
@@ -213,13 +241,8 @@ gboolean kvm_exec_via_guest_agent(KvmDomain *domain, const GuestStreamRequest *r
         if (!status)
             return FALSE;
 
-        if (program.exited) {
-            (void)(write_base64_output(request, program.out) &&
-                   write_base64_output(request, program.err));
-            /* Shell convention: 128 plus the signal number. */
-            *exit_status = (int)(program.signal ? 128 + program.signal : program.exitcode);
-            return TRUE;
-        }
+        if (program.exited)
+            return report_exit(request, &program, name, exit_status, error);
 
         const gboolean is_late = g_get_monotonic_time() >= deadline;
         if (is_late && request->kills_late) {

@@ -157,6 +157,8 @@ static const WireParameter exec_parameters[] = {
      .help = "program and arguments", .verbatim = true},
     {"timeout", WIRE_TYPE_INTEGER, false, 1, SECONDS_MAX,
      .help = "seconds the program may run" BY_DEFAULT("60")},
+    {"framed", WIRE_TYPE_BOOLEAN, false, .label = "",
+     .help = "send the output in frames, which keep standard error apart"},
     END_OF_PARAMETERS};
 
 static const WireParameter agent_info_parameters[] = {

@@ -3,6 +3,7 @@
 #include "backend/base/io.h"
 #include "backend/wire/params/guest.h"
 #include "backend/wire/params/results.h"
+#include "backend/wire/release/features.h"
 #include "tui/command/context.h"
 #include "tui/command/extra_parameters.h"
 #include "tui/command/guest/rfb.h"
@@ -75,14 +76,27 @@ gboolean command_console(const CommandContext *cmd, GError **error)
 
 gboolean command_exec(const CommandContext *cmd, GError **error)
 {
-    Connection *connection;
-    g_autoptr(json_t) answer = command_call_method(cmd, &connection, error);
-    int descriptor = command_open_stream(connection, answer, error);
-    TerminalOptions options = {.no_input = exec_arguments(cmd->params).no_input};
+    Connection *connection = command_find_connection(cmd, error);
+    if (!connection)
+        return FALSE;
+
+    const TerminalOptions options = {
+        .no_input = exec_arguments(cmd->params).no_input,
+        .framed =
+            feature_is_in_release(FEATURE_THIS_RELEASE, connection_peer(connection)->agent)};
+    if (options.framed)
+        wire_set_boolean(cmd->params, "framed", TRUE);
+
+    g_autoptr(json_t) answer =
+        command_call_with_command_params(cmd, connection, cmd->method->name, error);
+    const int descriptor = command_open_stream(connection, answer, error);
+    if (descriptor < 0)
+        return FALSE;
+
     gboolean unread = FALSE;
-    return descriptor >= 0 &&
-           terminal_attach_stream(cmd->client, descriptor, &options, &unread, error) &&
-           (unread || collect_exit_status(cmd, connection, answer, TRUE, error));
+    if (!terminal_attach_stream(cmd->client, descriptor, &options, &unread, error))
+        return FALSE;
+    return unread || collect_exit_status(cmd, connection, answer, TRUE, error);
 }
 
 /* ---- a VM's screen as text, with its keyboard ---- */

@@ -1,6 +1,7 @@
 #include "backend/guest/lxc/terminal/pump.h"
 
 #include "backend/base/io.h"
+#include "backend/wire/values/frames.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -11,7 +12,7 @@
 #include <unistd.h>
 
 enum {
-    BUFFER = 16384,
+    BUFFER = 32768,
     LINE_MAX_BYTES = 64,
     DRAIN = 200 /* milliseconds */,
     END_OF_FILE = 4 /* VEOF, Ctrl-D */
@@ -27,6 +28,7 @@ typedef struct {
     Buffer in, out;     /* data going to the program, and data coming from it */
     gboolean in_ended;  /* the client will send no more */
     gboolean out_ended; /* the program will write no more */
+    gboolean err_ended; /* nor to its standard error */
     gboolean gone;      /* the client no longer reads */
     gboolean eof_sent;  /* EOF was sent to the program's terminal */
     gboolean ended;     /* the program has exited */
@@ -56,6 +58,30 @@ static gboolean fill_buffer(int from, Buffer *buffer)
     buffer->begin = 0;
     buffer->end = (gsize)got;
     return got > 0;
+}
+
+/* Appends at most half a buffer, so that both outputs get their turn. Returns FALSE at end of
+ * file or on an error. */
+static gboolean append_frame(int from, int descriptor, Buffer *buffer)
+{
+    if (is_empty(buffer))
+        buffer->begin = buffer->end = 0;
+
+    char *frame = buffer->bytes + buffer->end;
+    const ssize_t got = read(from, frame + FRAME_HEADER_SIZE, BUFFER / 2 - FRAME_HEADER_SIZE);
+    if (got <= 0)
+        return got < 0 && (errno == EAGAIN || errno == EINTR);
+
+    frame_write_header(frame, descriptor, (guint32)got);
+    buffer->end += FRAME_HEADER_SIZE + (gsize)got;
+    return TRUE;
+}
+
+static gboolean read_output(PumpState *state)
+{
+    if (state->pump->errors)
+        return append_frame(state->pump->output, STDOUT_FILENO, &state->out);
+    return fill_buffer(state->pump->output, &state->out);
 }
 
 /* Returns FALSE if the reader has gone. */
@@ -113,7 +139,7 @@ static void handle_input_eof(PumpState *state)
     }
 }
 
-enum { DATA, CONTROL, INPUT, OUTPUT, END, INTERRUPT, COUNT };
+enum { DATA, CONTROL, INPUT, OUTPUT, ERRORS, END, INTERRUPT, COUNT };
 
 static int prepare_poll(const PumpState *state, struct pollfd *polled)
 {
@@ -126,6 +152,8 @@ static int prepare_poll(const PumpState *state, struct pollfd *polled)
     polled[INPUT] = (struct pollfd){is_empty(&state->in) ? -1 : pump->input, POLLOUT, 0};
     polled[OUTPUT] = (struct pollfd){
         state->out_ended || !is_empty(&state->out) ? -1 : pump->output, POLLIN, 0};
+    polled[ERRORS] = (struct pollfd){
+        state->err_ended || !is_empty(&state->out) ? -1 : pump->errors, POLLIN, 0};
     polled[END] = (struct pollfd){state->ended ? -1 : pump->end, POLLIN, 0};
     polled[INTERRUPT] = (struct pollfd){pump->interrupt ? pump->interrupt : -1, POLLIN, 0};
 
@@ -144,8 +172,10 @@ static void service_polled_fds(PumpState *state, const struct pollfd *polled)
     if (polled[CONTROL].revents)
         read_lines_from_control_fd(state);
 
-    if (polled[OUTPUT].revents && !fill_buffer(pump->output, &state->out))
+    if (polled[OUTPUT].revents && !read_output(state))
         state->out_ended = TRUE;
+    if (polled[ERRORS].revents && !append_frame(pump->errors, STDERR_FILENO, &state->out))
+        state->err_ended = TRUE;
     if ((polled[DATA].revents & POLLOUT) && !drain_buffer(pump->data, &state->out))
         state->gone = TRUE;
 
@@ -177,7 +207,9 @@ static LxcPumpEnd run_io_relay_loop(PumpState *state)
 
         if (state->gone)
             return LXC_PUMP_PERSON;
-        if (is_empty(&state->out) && state->ended && (state->out_ended || ready == 0))
+
+        const gboolean has_all_output = (state->out_ended && state->err_ended) || ready == 0;
+        if (is_empty(&state->out) && state->ended && has_all_output)
             return LXC_PUMP_PROGRAM;
         if (state->pump->deadline && g_get_monotonic_time() >= state->pump->deadline)
             return LXC_PUMP_LATE;
@@ -188,8 +220,10 @@ LxcPumpEnd lxc_pump_relay_io(LxcPump *pump)
 {
     g_autofree PumpState *state = g_new0(PumpState, 1);
     state->pump = pump;
+    state->err_ended = !pump->errors;
 
-    const int descriptors[] = {pump->data, pump->input, pump->output, pump->control};
+    const int descriptors[] = {pump->data, pump->input, pump->output, pump->control,
+                               pump->errors ? pump->errors : -1};
     int flags[G_N_ELEMENTS(descriptors)];
     for (gsize i = 0; i < G_N_ELEMENTS(descriptors); i++) {
         flags[i] = descriptors[i] >= 0 ? fcntl(descriptors[i], F_GETFL) : -1;

@@ -15,6 +15,7 @@ typedef struct {
     int control;     /* or -1 */
     int input;       /* the program's stdin; if a pipe, closed on EOF from the client */
     int output;      /* the program's output; a pty master is both `input` and `output` */
+    int errors;      /* its standard error, which makes all output frames; 0: none */
     int end;         /* readable or hung up once the program exits: a pidfd or socket */
     gint64 deadline; /* monotonic microseconds, 0: none */
     gboolean hang_up;

@@ -268,45 +268,55 @@ static gboolean open_terminal(LxcHandle *handle, int *master, int *slave)
     return TRUE;
 }
 
+/* -1: none. Without `errors`, standard error goes to `output`. A terminal is both `input` and
+ * `output`. */
 typedef struct {
-    int input, output;             /* our ends */
-    int their_input, their_output; /* the child's ends; closed here once it has them */
-} ChildChannels;
+    int input, output, errors;
+} Channels;
 
-static gboolean open_pty_or_pipes(LxcHandle *handle, const GuestStreamRequest *request,
-                                  ChildChannels *ends)
+static void channels_clear(Channels *ends)
 {
-    int in[2], out[2];
-    if (request->rows > 0) {
-        if (!open_terminal(handle, &ends->input, &ends->their_input))
-            return FALSE;
-        lxc_terminal_set_size(ends->input, request->rows, request->columns);
-        ends->output = ends->input;
-        ends->their_output = ends->their_input;
-        return TRUE;
-    }
+    if (ends->output == ends->input)
+        ends->output = -1;
 
-    if (pipe2(in, O_CLOEXEC) < 0)
+    io_close(&ends->input);
+    io_close(&ends->output);
+    io_close(&ends->errors);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Channels, channels_clear)
+
+static gboolean open_pipe(int *reader, int *writer)
+{
+    int ends[2];
+    if (pipe2(ends, O_CLOEXEC) < 0)
         return FALSE;
-    if (pipe2(out, O_CLOEXEC) < 0) {
-        close(in[0]);
-        close(in[1]);
-        return FALSE;
-    }
-    *ends = (ChildChannels){in[1], out[0], in[0], out[1]};
+
+    *reader = ends[0];
+    *writer = ends[1];
     return TRUE;
 }
 
-static void close_fd_pair(int a, int b)
+static gboolean open_pty_or_pipes(LxcHandle *handle, const GuestStreamRequest *request,
+                                  Channels *ours, Channels *theirs)
 {
-    if (a >= 0)
-        close(a);
-    if (b >= 0 && b != a)
-        close(b);
+    if (request->rows > 0) {
+        if (!open_terminal(handle, &ours->input, &theirs->input))
+            return FALSE;
+        lxc_terminal_set_size(ours->input, request->rows, request->columns);
+        ours->output = ours->input;
+        theirs->output = theirs->input;
+        return TRUE;
+    }
+
+    if (!open_pipe(&theirs->input, &ours->input))
+        return FALSE;
+    if (!open_pipe(&ours->output, &theirs->output))
+        return FALSE;
+    return !request->is_framed || open_pipe(&ours->errors, &theirs->errors);
 }
 
 static pid_t spawn_process_in_container(LxcHandle *handle, Program *program,
-                                        const ChildChannels *ends)
+                                        const Channels *ends)
 {
     static char root[] = "/";
     const char *environment[] = {
@@ -322,9 +332,9 @@ static pid_t spawn_process_in_container(LxcHandle *handle, Program *program,
     options.env_policy = LXC_ATTACH_CLEAR_ENV;
     options.extra_env_vars = (char **)(gintptr)environment;
     options.initial_cwd = root;
-    options.stdin_fd = ends->their_input;
-    options.stdout_fd = ends->their_output;
-    options.stderr_fd = ends->their_output;
+    options.stdin_fd = ends->input;
+    options.stdout_fd = ends->output;
+    options.stderr_fd = ends->errors >= 0 ? ends->errors : ends->output;
 
     pid_t process = -1;
     return handle->attach(handle, run_program, program, &options, &process) == 0 ? process : -1;
@@ -376,27 +386,30 @@ static gboolean run_process_in_container(const char *native, const GuestStreamRe
         program.command = (const char *const *)wrapped;
     }
 
-    ChildChannels ends;
-    if (!open_pty_or_pipes(handle, request, &ends))
+    g_auto(Channels) ends = {-1, -1, -1}, theirs = {-1, -1, -1};
+    if (!open_pty_or_pipes(handle, request, &ends, &theirs))
         return wire_fail_errno(error, WIRE_ERROR_FAILED,
                                "cannot open a terminal for container '%s'", handle->name);
-    pid_t process = spawn_process_in_container(handle, &program, &ends);
-    close_fd_pair(ends.their_input, ends.their_output);
-    if (process < 0) {
-        close_fd_pair(ends.input, ends.output);
+
+    pid_t process = spawn_process_in_container(handle, &program, &theirs);
+    channels_clear(&theirs);
+    if (process < 0)
         return lxc_action_fail(handle, "entered", error);
-    }
+
     g_auto(Descriptor) watch = (int)syscall(SYS_pidfd_open, process, 0);
     LxcPump pump = {.data = request->data,
                     .control = request->control,
                     .input = ends.input,
                     .output = ends.output,
+                    .errors = MAX(ends.errors, 0),
                     .end = watch,
                     .deadline =
                         exec ? g_get_monotonic_time() + (gint64)seconds * G_USEC_PER_SEC : 0,
                     .hang_up = !exec};
     LxcPumpEnd end = lxc_pump_relay_io(&pump);
-    close_fd_pair(pump.input, ends.output);
+    ends.input = pump.input;
+    channels_clear(&ends);
+
     int status =
         reap_child(process, watch, end == LXC_PUMP_LATE || (exec && end == LXC_PUMP_PERSON));
     if (end == LXC_PUMP_LATE)
