@@ -78,8 +78,14 @@ def test(lab):
         terminal.type("y", "Enter")
         assert terminal.ends() == 0 and running() == ["c"]
     out("guest start a")
-    with proves("a script on a terminal is not asked"), Terminal("-H", "node1", "guest", "stop", "a") as terminal:
-        assert terminal.ends() == 0 and running() == ["c"]
+    for what, script in (("in a pipeline", "{} | cat"), ("in a script", "{}; true"), ("under su -c", "setsid -w {}")):
+        words = [lib.LAB_COMMAND, "ws", "sh", "-c", script.format(f"{GANTRY} -H node1 guest stop a")]
+        with proves(f"a command {what} asks too"), Terminal(command=words) as terminal:
+            terminal.shows("Go on")
+            terminal.type("Enter")
+            terminal.shows("nothing was changed")
+            assert running() == ["a", "c"]
+    out("guest stop a")
     first, second = out("backup run a"), lib.until(lambda: run("backup add a").stdout.strip(), "a second backup")
     same("a backup is shown by the id that it printed", first, json.loads(out(f"backup show {first} --json"))["id"])
     prune = ["backup", "prune", "--last", "1", "--node", "node1"]

@@ -150,7 +150,7 @@ static gboolean offer_user_ssh_keys(const WireParameter *rows, const CommandOpti
                                     json_t *params, GError **error)
 {
     if (!parameters_give_guest_no_login(rows, params) || options->format != OUTPUT_TABLE ||
-        !isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO) || !ask_can_prompt_user())
+        !isatty(STDIN_FILENO))
         return TRUE;
 
     g_autoptr(json_t) files = parameter_list_public_key_files();

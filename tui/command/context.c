@@ -123,13 +123,9 @@ gboolean command_ask_yes_no(const CommandContext *cmd, const char *question, int
     return answer && g_ascii_tolower(*answer) == 'y';
 }
 
-/* An interactive shell gives each command its own process group; a script's commands stay in
- * the script's group. A script must not block on a prompt that earlier releases did not
- * have. */
 gboolean command_should_confirm(const CommandContext *cmd)
 {
-    return !confirm_arguments(cmd->params).yes && getpgrp() == getpid() &&
-           isatty(STDIN_FILENO) && isatty(STDOUT_FILENO) && ask_can_prompt_user();
+    return !confirm_arguments(cmd->params).yes && isatty(STDIN_FILENO);
 }
 
 gboolean command_confirm_data_loss(const CommandContext *cmd, const char *subject,

@@ -44,7 +44,8 @@ gboolean command_report_if_unchanged(const char *before, const char *after);
 /* Asks a question that ends in [y/N], unless --yes is given. seconds: see ask_yes_or_no(). */
 gboolean command_ask_yes_no(const CommandContext *cmd, const char *question, int seconds);
 
-/* Returns TRUE if the command is interactive and --yes was not given. */
+/* Returns TRUE if standard input is a terminal, wherever the output goes, and --yes was not
+ * given. */
 gboolean command_should_confirm(const CommandContext *cmd);
 /* Asks an interactive user to confirm a command that destroys data of subject. Fails with
  * CANCELLED if declined. */

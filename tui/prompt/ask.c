@@ -180,9 +180,13 @@ char *ask_in_editor(const char *text, const char *name, gsize max, GError **erro
     return g_strdup(edited);
 }
 
+/* Under `su -c`, standard input is a terminal, but there is no controlling one. */
 static int open_terminal(void)
 {
-    return open("/dev/tty", O_RDWR | O_NOCTTY | O_CLOEXEC);
+    const int terminal = open("/dev/tty", O_RDWR | O_NOCTTY | O_CLOEXEC);
+    if (terminal >= 0 || !isatty(STDIN_FILENO))
+        return terminal;
+    return fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0);
 }
 
 static char *prompt_on_terminal(const char *question, gboolean echo)
