@@ -34,6 +34,39 @@ char *quote_join(const char *message, const char *lines)
     return g_strconcat(message, AFTER_EXIT, lines, NULL);
 }
 
+static void remove_joined(json_t *holder)
+{
+    const char *lines = wire_get_string(holder, QUOTE_MEMBER, NULL);
+    if (!lines)
+        return;
+
+    g_autofree char *joined = quote_join("", lines);
+    JSON_MEMBERS (name, member, holder) {
+        if (!json_is_string(member))
+            continue;
+
+        g_autoptr(GString) text = g_string_new(json_string_value(member));
+        (void)g_string_replace(text, joined, "", 0);
+        (void)json_string_set(member, text->str);
+    }
+    quote_set(holder, NULL);
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): the parser limits the depth */
+void quote_remove_from_reply(json_t *reply)
+{
+    if (json_is_string(reply)) {
+        g_autofree char *bare = quote_remove_pasted(json_string_value(reply));
+        (void)json_string_set(reply, bare);
+    }
+
+    remove_joined(reply);
+    JSON_EACH (item, reply)
+        quote_remove_from_reply(item);
+    JSON_MEMBERS (name, member, reply)
+        quote_remove_from_reply(member);
+}
+
 /* Nothing marks the end of pasted output, so it takes the rest of its line. */
 static GRegex *compile_pasted_pattern(void)
 {

@@ -23,6 +23,9 @@ json_t *quote_get(const json_t *holder);
 void quote_set(json_t *holder, const json_t *quote);
 /* Returns the message followed by the quote's lines (g_free), for someone who may read them. */
 char *quote_join(const char *message, const char *lines);
+/* Removes all output from a reply that a client has received: the members, what quote_join()
+ * has appended, and what is pasted. */
+void quote_remove_from_reply(json_t *reply);
 
 /* ---- output within a message, as releases up to 0.4.0 stored it or a client copies it ---- */
 

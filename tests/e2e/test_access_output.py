@@ -147,4 +147,17 @@ def stored_by_0_4(lab):
               for user in ("operator", "viewer")])
 
 
-lib.run_cases([failure, tasks, move, stored_by_0_4], prepare=prepare)
+def report(lab):
+    rpc = lab.rpc()
+    guest = create(lab, rpc, "reported", start=False)
+    done("it prints two lines", rpc, "guest.configure", guest=guest,
+         command="sh -c 'echo hunter$((1+1)); echo hunter$((2+1)); sleep 2; exit 3'")
+    rpc.task("guest.start", guest=guest)
+    lib.holds("root sees the output in the problem", "hunter3", alarm(rpc, guest)["text"])
+    for options in ([], ["--json"]):
+        text = lab.gantry("node", "report", *options)
+        same(f"a report {options} has the failure, but none of the output", (True, False, False),
+             ("status 3" in text, "hunter2" in text, "hunter3" in text))
+
+
+lib.run_cases([failure, report, tasks, move, stored_by_0_4], prepare=prepare)

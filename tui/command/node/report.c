@@ -3,6 +3,7 @@
 #include "backend/base/text.h"
 #include "backend/wire/params/node.h"
 #include "backend/wire/params/results.h"
+#include "backend/wire/quote.h"
 #include "config.h"
 #include "tui/command/context.h"
 #include "tui/command/output.h"
@@ -22,17 +23,25 @@ struct Part {
 
 /* ---- reading ---- */
 
+/* A report goes to strangers, and a guest's output may hold any secret. Steals params. */
+static json_t *ask(const CommandContext *cmd, Connection *connection, const char *method,
+                   json_t *params, GError **error)
+{
+    json_t *reply = command_send_rpc(cmd, connection, method, params, error);
+    quote_remove_from_reply(reply);
+    return reply;
+}
+
 static json_t *read_node(const CommandContext *cmd, Connection *connection, const Part *part,
                          GError **error)
 {
-    return command_send_rpc(cmd, connection, "node.show", json_object(), error);
+    return ask(cmd, connection, "node.show", json_object(), error);
 }
 
 static json_t *read_settings(const CommandContext *cmd, Connection *connection,
                              const Part *part, GError **error)
 {
-    g_autoptr(json_t) reply =
-        command_send_rpc(cmd, connection, "cluster.settings", json_object(), error);
+    g_autoptr(json_t) reply = ask(cmd, connection, "cluster.settings", json_object(), error);
     if (!reply)
         return NULL;
 
@@ -60,7 +69,7 @@ static json_t *read_list(const CommandContext *cmd, Connection *connection, cons
     if (part->is_history)
         wire_set_integer(params, "limit", HISTORY_ROWS);
 
-    g_autoptr(json_t) reply = command_send_rpc(cmd, connection, command->method, params, error);
+    g_autoptr(json_t) reply = ask(cmd, connection, command->method, params, error);
     if (!reply)
         return NULL;
 
@@ -78,8 +87,8 @@ static json_t *read_journal(const CommandContext *cmd, Connection *connection, c
     const NodeJournalParams params = {.unit = wire_strings_from_json(units),
                                       .priority = part->priority,
                                       .lines = JOURNAL_LINES};
-    g_autoptr(json_t) reply = command_send_rpc(cmd, connection, "node.journal",
-                                               node_journal_params_json(&params), error);
+    g_autoptr(json_t) reply =
+        ask(cmd, connection, "node.journal", node_journal_params_json(&params), error);
     if (!reply)
         return NULL;
 
