@@ -303,12 +303,6 @@ static void warn_if_ct_cannot_access_host_path(const GuestSpec *spec, const Item
                  item->readonly ? "read" : "write to", item->source);
 }
 
-/* With nesting, a container may mount a fresh /proc and /sys, which LXC does not protect. */
-static gboolean is_privileged_and_nesting(const GuestSpec *spec)
-{
-    return spec && spec->nesting && !spec->unprivileged;
-}
-
 static void warn_if_restore_detaches(const GuestSpec *spec, const Item *item, const Job *job)
 {
     if (str_equal(item->kind, "disk") && item->disk && !item->readonly &&
@@ -358,12 +352,6 @@ gboolean guest_passthrough_resolve(const GuestSettings *settings, GuestSpec *spe
         if (item->disk && item->disk->path && !item->disk->is_file)
             guest_bind_choose_depth(spec, item->disk, job);
     }
-
-    if (is_privileged_and_nesting(spec) && !is_privileged_and_nesting(old))
-        job_warn(job,
-                 "%s is privileged and has nesting, so its root can change this node's kernel "
-                 "settings: unless you trust it, run 'gantry guest set %s nesting=no'",
-                 spec->name, spec->name);
     return TRUE;
 }
 

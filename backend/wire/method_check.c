@@ -203,8 +203,8 @@ const WireParameter *wire_parameter_find(const WireMethod *method, const char *n
     return wire_parameters_find(method->parameters, name);
 }
 
-/* Evaluates a condition such as "kind=dir|btrfs". Returns if_missing if params lack that
- * parameter. */
+/* Evaluates a condition such as "kind=dir|btrfs" or "unprivileged=no". Returns if_missing if
+ * params lack that parameter. */
 static gboolean condition_holds(const char *condition, const json_t *params,
                                 gboolean if_missing)
 {
@@ -212,7 +212,11 @@ static gboolean condition_holds(const char *condition, const json_t *params,
     if (!equals)
         return if_missing;
     g_autofree char *name = g_strndup(condition, (size_t)(equals - condition));
-    const char *value = json_string_value(json_object_get(params, name));
+    const json_t *given = json_object_get(params, name);
+    if (json_is_boolean(given))
+        return choices_contain_word(equals + 1, json_is_true(given) ? "yes" : "no");
+
+    const char *value = json_string_value(given);
     return value ? choices_contain_word(equals + 1, value) : if_missing;
 }
 

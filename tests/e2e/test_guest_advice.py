@@ -10,7 +10,6 @@ from lib import becomes, check, holds, proves, same
 from making import media
 from terminal import Terminal
 
-RISK = "can change this node's kernel settings"
 MAIL = "/run/mail"
 
 
@@ -30,15 +29,27 @@ def fields(rpc, guest):
 
 def nesting(lab, rpc):
     create = ("ct", "create", "--template", "busybox")
-    check("an unprivileged container gets no warning", RISK not in gantry(lab, *create, "box"))
-    holds("a privileged one does", RISK, gantry(lab, *create, "priv", "--unprivileged=no"))
-    same("and keeps the default", True, fields(rpc, "priv")["nesting"])
-    remedy = f"gantry guest set {rpc.guest('priv')['id']} nesting=no"
+    gantry(lab, *create, "box")
+    gantry(lab, *create, "priv", "--unprivileged=no")
+    gantry(lab, *create, "asked", "--unprivileged=no", "--nesting")
+    same("a privileged container has nesting only if asked", [True, False, True],
+         [fields(rpc, name)["nesting"] for name in ("box", "priv", "asked")])
+    remedy = f"gantry guest set {rpc.guest('asked')['id']} nesting=no"
     becomes("the doctor finds only that one", [remedy], lambda: nesting_findings(lab))
-    check("another change does not repeat the warning", RISK not in gantry(lab, "guest", "set", "priv", "cores=2"))
     lab.sh(remedy)
     becomes("the remedy helps", [], lambda: nesting_findings(lab))
-    holds("turning nesting on warns again", RISK, gantry(lab, "guest", "set", "priv", "nesting=yes"))
+    gantry(lab, "guest", "set", "priv", "--unset", "nesting")
+    same("resetting the setting does not turn it on", False, fields(rpc, "priv")["nesting"])
+
+    backup = lab.gantry("backup", "run", "box")
+    gantry(lab, "backup", "restore", backup, "--name", "converted", "--unprivileged=no")
+    gantry(lab, "backup", "restore", backup, "--over", "asked", "--unprivileged=no")
+    lab.run("pct", "restore", 300, f"local:backup/{backup}", "--unprivileged", 0, "--hostname", "tool")
+    same("nor does a restore that makes a container privileged", [False] * 3,
+         [fields(rpc, name)["nesting"] for name in ("converted", "asked", "tool")])
+    for name in ("converted", "asked", "tool"):
+        gantry(lab, "guest", "delete", name, "--confirm", name)
+    gantry(lab, "backup", "rm", backup)
 
 
 def nesting_form(lab, rpc):

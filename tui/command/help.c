@@ -263,9 +263,20 @@ static void append_choices_with_separator(GString *text, const char *before, con
     g_string_append_printf(text, "%s%s", before, joined);
 }
 
-static const char *replace_true_with_yes(const char *value)
+static const char *spell_default(const char *value)
 {
+    if (g_str_equal(value, "false"))
+        return "no";
     return g_str_equal(value, "true") ? "yes" : value;
+}
+
+/* "ostype=win10|win11" becomes "for win10 and win11", but a switch's value needs its name. */
+static void append_condition(GString *text, const char *condition)
+{
+    if (g_str_has_suffix(condition, "=no"))
+        g_string_append_printf(text, " with --%s", condition);
+    else
+        append_choices_with_separator(text, " for ", strchr(condition, '=') + 1, " and ");
 }
 
 char *help_for_parameter(const Command *command, const WireParameter *p)
@@ -290,12 +301,16 @@ char *help_for_parameter(const Command *command, const WireParameter *p)
     if (stated)
         g_string_append(text, stated);
     else if (fills && p->initial)
-        g_string_append_printf(text, "; default: %s", replace_true_with_yes(p->initial));
-    if (fills && p->unless.when && g_strcmp0(command->type, "ct") != 0) {
+        g_string_append_printf(text, "; default: %s", spell_default(p->initial));
+
+    /* The other conditions are about a VM's system. */
+    const gboolean applies =
+        g_strcmp0(command->type, "ct") != 0 || g_strcmp0(p->when, "type=ct") == 0;
+    if (fills && p->unless.when && applies) {
         gboolean beside = stated || p->initial;
-        g_string_append_printf(text, "%s%s", beside ? " (" : "; default: ",
-                               replace_true_with_yes(p->unless.initial));
-        append_choices_with_separator(text, " for ", strchr(p->unless.when, '=') + 1, " and ");
+        g_string_append_printf(text, "%s%s",
+                               beside ? " (" : "; default: ", spell_default(p->unless.initial));
+        append_condition(text, p->unless.when);
         g_string_append(text, beside ? ")" : "");
     }
     return g_string_free(text, FALSE);

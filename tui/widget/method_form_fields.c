@@ -88,14 +88,6 @@ bool field_is_editable(const MethodForm *form, const Field *field)
     return !field->fixed && field_applies(form, field);
 }
 
-/* For a new privileged container the form defaults nesting to "no", since nesting would let it
- * change the node's kernel settings. The method's own default must not change, for scripts. */
-static bool should_default_ct_nesting_off(const MethodForm *form, const WireParameter *row)
-{
-    return !form->now && g_str_equal(row->name, "nesting") &&
-           g_str_equal(wire_get_string(form->chosen, "unprivileged", ""), "no");
-}
-
 /* The initial text may depend on other fields: on the device that the form is about, or on the
  * operating system of a new guest. */
 static char *initial_field_text(const MethodForm *form, const WireParameter *row)
@@ -105,9 +97,7 @@ static char *initial_field_text(const MethodForm *form, const WireParameter *row
 
     const json_t *of_device =
         json_object_get(form->now, wire_get_string(form->chosen, CHOSEN_DEVICE, ""));
-    const char *usual = should_default_ct_nesting_off(form, row)
-                            ? NULL
-                            : wire_parameter_default(row, form->chosen);
+    const char *usual = wire_parameter_default(row, form->chosen);
     /* If the default bridge does not exist, leave the field empty, so that the node chooses
      * one. */
     if (usual && row->names == WIRE_NAMES_BRIDGE &&
@@ -142,8 +132,6 @@ bool field_should_be_submitted(const MethodForm *form, const Field *field)
     if (field->row->required || field->stated)
         return true;
     if (form->setup.several && field->edited && field_is_switch(field))
-        return true;
-    if (should_default_ct_nesting_off(form, field->row))
         return true;
 
     if (form->setup.assigns)

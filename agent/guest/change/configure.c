@@ -56,7 +56,8 @@ static gboolean replace_guest_spec_from_params(GuestChange *change, GError **err
 /* ---- fields and NICs ---- */
 
 /* Resets an unset field to the default for a new guest. */
-static gboolean unset_field(json_t *changes, const char *name, GError **error)
+static gboolean unset_field(const GuestSpec *spec, json_t *changes, const char *name,
+                            GError **error)
 {
     const char *base = guest_field_base_name(name);
     const WireParameter *row = guest_configure_find_field(base);
@@ -64,9 +65,11 @@ static gboolean unset_field(json_t *changes, const char *name, GError **error)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "unset",
                                "'%s' is not a field that can be unset", name);
 
-    gboolean usual = row->initial && !g_str_equal(base, "bridge");
-    json_object_set_new(
-        changes, name, usual ? wire_parameter_from_text(row, row->initial, NULL) : json_null());
+    g_autoptr(json_t) facts = json_pack("{s:b}", "unprivileged", spec->unprivileged);
+    const char *initial = wire_parameter_default(row, facts);
+    gboolean usual = initial && !g_str_equal(base, "bridge");
+    json_object_set_new(changes, name,
+                        usual ? wire_parameter_from_text(row, initial, NULL) : json_null());
     return TRUE;
 }
 
@@ -97,7 +100,7 @@ static gboolean apply_params_to_guest_fields(GuestChange *change, const char *pr
     STRINGS_EACH (name, params.unset) {
         g_autofree char *field = g_strconcat(prefix, name, NULL);
         (void)g_strdelimit(field + strlen(prefix), "-", '_'); /* as the option is spelled */
-        if (!unset_field(changes, field, error))
+        if (!unset_field(change->spec, changes, field, error))
             return FALSE;
     }
 
@@ -110,7 +113,7 @@ static gboolean apply_params_to_guest_fields(GuestChange *change, const char *pr
 
     STRINGS_EACH (name, params.revert)
         if (json_object_set(changes, name, json_object_get(running, name)) != 0 &&
-            !unset_field(changes, name, error))
+            !unset_field(change->spec, changes, name, error))
             return FALSE;
     if (params.seed)
         guest_change_renew_cloudinit_disk(change->spec, params.seed);

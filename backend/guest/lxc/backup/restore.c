@@ -123,6 +123,7 @@ static gboolean convert_config_privilege_mode(GuestSpec *spec, gboolean unprivil
         return FALSE;
 
     bare->unprivileged = whole->unprivileged = unprivileged;
+    whole->nesting &= unprivileged;
     lxc_spec_write(config, bare, whole);
     spec->definition = guest_spec_strdup(spec, config->str);
     return TRUE;
@@ -140,6 +141,13 @@ static gboolean set_restore_privilege_mode(const GuestRestore *restore, gboolean
         restore_source_add_warning(
             source, "the container's lxc.idmap is left out, since it becomes privileged");
     g_clear_pointer(&source->id_map, g_strfreev);
+
+    /* Nesting would let a privileged container change the node's kernel settings. */
+    if (!unprivileged && source->spec->nesting) {
+        GUEST_SET(source->spec, nesting, false);
+        restore_source_log_config_change(
+            source, "nesting is off, since the container becomes privileged");
+    }
 
     GUEST_SET(source->spec, unprivileged, unprivileged);
     restore_source_log_config_change(
