@@ -56,6 +56,7 @@ agent_sources += files(
   'timeline/record.c',
   'timeline/tenancy.c',
   'timeline/undo.c',
+  'timeline/volumes.c',
 )
 
 # The rules: admission, quotas and tenants.

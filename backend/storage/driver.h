@@ -138,6 +138,7 @@ typedef struct VolumeHandle {
 } VolumeHandle;
 
 typedef struct StorageStream StorageStream; /* stream.h */
+struct VolumeIdentity;                      /* identity.h */
 
 typedef struct StorageDriver {
     const char *kind;  /* "dir" */
@@ -189,6 +190,9 @@ typedef struct StorageDriver {
     /* Returns one volume's size as list() would; 0: unknown. NULL if list() is about as
      * fast. */
     guint64 (*size)(const StorageConfig *storage, const char *volume);
+    /* NULL for files, logical volumes and LUNs, which identity.c knows. */
+    gboolean (*identify)(const VolumeHandle *volume, struct VolumeIdentity *identity,
+                         GError **error);
 
     /* Returns the volume at a path or pool/image, or NULL if it is not in this storage. Does no
      * I/O. The caller frees it. */

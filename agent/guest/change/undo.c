@@ -10,9 +10,11 @@
 #include "agent/guest/disks/lookup.h"
 #include "agent/guest/inventory/task_target.h"
 #include "agent/guest/rules/protection.h"
+#include "agent/guest/rules/tenant.h"
 #include "agent/guest/steps/params.h"
 #include "agent/guest/steps/provision.h"
 #include "agent/guest/timeline/patch.h"
+#include "agent/guest/timeline/volumes.h"
 #include "backend/base/error.h"
 #include "backend/guest/spec/application.h"
 #include "backend/guest/spec/check.h"
@@ -26,6 +28,42 @@ static const json_t *get_patch(const json_t *params)
 static GuestSpec *take_back(const GuestChange *change, GError **error)
 {
     return spec_patch_take_back(change->old, get_patch(change->task.request->params), error);
+}
+
+static gboolean has_volume(const GuestSpec *spec, const char *volume)
+{
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        if (g_strcmp0(disk->volume, volume) == 0)
+            return TRUE;
+    return FALSE;
+}
+
+static gboolean check_same_volume(const GuestCreation *task, const char *volume, GError **error)
+{
+    const json_t *catalog = task->volumes.catalog;
+
+    /* Its storage may have been added since the change. */
+    g_autofree char *name =
+        *volume == '/' ? guest_volumes_id_for_path(catalog, volume) : g_strdup(volume);
+    if (!name)
+        return TRUE;
+
+    /* A tenant must not learn of other guests' volumes. */
+    if (!guest_tenant_check_volume(task->request, catalog, name, error))
+        return FALSE;
+    return timeline_check_same_volume(catalog, get_patch(task->request->params), name, error);
+}
+
+static gboolean check_same_volumes(const GuestChange *change, const GuestSpec *wanted,
+                                   GError **error)
+{
+    for (const GuestDiskSpec *disk = wanted->disks; disk; disk = disk->next) {
+        if (!spec_patch_is_data_disk(disk) || has_volume(change->old, disk->volume))
+            continue;
+        if (!check_same_volume(&change->task, disk->volume, error))
+            return wire_fail_prefix(error, "%s cannot get its old volume: ", disk->name);
+    }
+    return TRUE;
 }
 
 /* Leaves the volumes and the image as they are. */
@@ -109,6 +147,8 @@ static gboolean replace_volumes(GuestChange *change, GError **error)
     g_autoptr(GuestSpec) wanted = take_back(change, error);
     if (!wanted)
         return FALSE;
+    if (!check_same_volumes(change, wanted, error))
+        return FALSE;
     if (!replaces_any_volume(change->old, wanted))
         return TRUE;
     if (!check_may_replace_volumes(change, wanted, error))
@@ -150,6 +190,8 @@ static json_t *plan_change(GuestChange *change, GError **error)
 
     const gboolean replaces = replaces_any_volume(change->old, wanted);
     if (replaces && !check_may_replace_volumes(change, wanted, error))
+        return NULL;
+    if (!check_same_volumes(change, wanted, error))
         return NULL;
     if (!check_old_volumes_exist(change, wanted, error))
         return NULL;

@@ -5,6 +5,8 @@
 #include "agent/guest/inventory/settings.h"
 #include "agent/guest/recovery/unsaved.h"
 #include "agent/guest/timeline/record.h"
+#include "agent/guest/timeline/volumes.h"
+#include "agent/storage/catalog.h"
 #include "agent/store/document.h"
 #include "agent/store/guest_record.h"
 #include "agent/task/engine.h"
@@ -63,6 +65,9 @@ typedef struct Pass {
     GuestSettings settings;
     char *before, *after; /* the definitions; before is NULL for the first one */
     json_t *cause;
+    char *stored;    /* the definition when the pass began, or NULL */
+    json_t *catalog; /* with `stored` */
+    json_t *removed; /* the identities of the volumes that it has lost since, or NULL */
 } Pass;
 
 static void pass_clear(gpointer data)
@@ -73,6 +78,9 @@ static void pass_clear(gpointer data)
     g_free(pass->before);
     g_free(pass->after);
     json_decref(pass->cause);
+    g_free(pass->stored);
+    json_decref(pass->catalog);
+    json_decref(pass->removed);
 }
 
 static void pass_unref(gpointer pass)
@@ -94,6 +102,7 @@ typedef struct {
     char *text;
     char *files;     /* for guest/NUMBER/files */
     char *snapshots; /* for guest/NUMBER/snapshots; NULL if they cannot be read */
+    json_t *removed; /* as in a Pass */
 } ReadResult;
 
 static void definition_read_result_free(gpointer data)
@@ -102,10 +111,24 @@ static void definition_read_result_free(gpointer data)
     g_free(read->text);
     g_free(read->files);
     g_free(read->snapshots);
+    json_decref(read->removed);
     g_free(read);
 }
 
 #define NO_SNAPSHOTS "{}"
+
+/* A task ends only after this pass, so no later one has yet given their names away. */
+static json_t *identify_removed_volumes(const Pass *pass, const char *text)
+{
+    if (!pass->stored || g_str_equal(pass->stored, text))
+        return NULL;
+
+    g_autoptr(GuestSpec) old = pass->driver->read_spec(pass->stored, NULL);
+    g_autoptr(GuestSpec) spec = pass->driver->read_spec(text, NULL);
+    if (!old || !spec)
+        return NULL;
+    return timeline_identify_removed_volumes(pass->catalog, old, spec);
+}
 
 static gpointer read_guest_definition_in_worker(gpointer data, GError **error)
 {
@@ -129,7 +152,7 @@ static gpointer read_guest_definition_in_worker(gpointer data, GError **error)
         snapshots = g_strdup(NO_SNAPSHOTS);
 
     ReadResult *read = g_new(ReadResult, 1);
-    *read = (ReadResult){text, files, snapshots};
+    *read = (ReadResult){text, files, snapshots, identify_removed_volumes(reading, text)};
     return read;
 }
 
@@ -238,7 +261,7 @@ static void on_definition_written(guint64 revision, const GError *error, gpointe
     Pass *pass = user;
     if (!error && is_edit(pass))
         timeline_add_definition(pass->table->timeline, pass->id, pass->before, pass->after,
-                                pass->cause);
+                                pass->removed, pass->cause);
 
     Definition *definition = find_definition_of_pass(pass);
     if (definition && wire_error_code(error) == WIRE_ERROR_CONFLICT)
@@ -286,6 +309,7 @@ static void write_differences(Definition *definition, Pass *pass, const ReadResu
     pass->before = dup_stored(definition, "/definition");
     pass->after = g_strdup(read->text);
     pass->cause = json_incref(definition->cause);
+    pass->removed = json_incref(read->removed);
     definition->read = guest_definition_hash(read->text, strlen(read->text));
 
     g_autofree char *records = dup_stored(definition, "/snapshots");
@@ -372,7 +396,10 @@ static void begin_pass_if_due(Definition *definition)
     *pass = (Pass){.table = definition->table,
                    .driver = definition->driver,
                    .native = g_strdup(definition->native),
-                   .settings = agent_get_guest_settings(agent)};
+                   .settings = agent_get_guest_settings(agent),
+                   .stored = dup_stored(definition, "/definition")};
+    if (pass->stored)
+        pass->catalog = storage_catalog_build(agent);
     definition->pass = pass;
     definition->is_requested = FALSE;
 

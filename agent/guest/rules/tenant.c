@@ -194,6 +194,14 @@ static gboolean gains_container_privilege(const GuestSpec *proposed, const Guest
     return proposed->mount_types && g_strcmp0(proposed->mount_types, now->mount_types) != 0;
 }
 
+/* A disk that a caller describes has no source until it is looked up. */
+static const char *name_resource_of_node(const GuestDiskSpec *disk)
+{
+    if (disk->source)
+        return disk->source;
+    return disk->volume ? disk->volume : "a disk or directory";
+}
+
 /* Describes a privilege that `proposed` has and `now` lacks, or returns NULL; the caller frees
  * the text. Networks are restricted only for pool roles. A change may renumber NICs; a
  * snapshot's NICs are matched by number. */
@@ -214,7 +222,7 @@ static char *find_added_privilege(const GuestTenant *tenant, const GuestSpec *pr
             return g_strdup_printf("the device %s", device->name);
     for (const GuestDiskSpec *disk = proposed->disks; disk; disk = disk->next)
         if (disk->passthrough && !spec_uses_host_device_or_disk(now, disk->source))
-            return g_strdup_printf("%s of the node", disk->source);
+            return g_strdup_printf("%s of the node", name_resource_of_node(disk));
 
     if (!tenant->may_exec && health_check_runs_command(proposed->check) &&
         g_strcmp0(proposed->check, now->check) != 0)

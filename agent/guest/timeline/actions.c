@@ -1,5 +1,6 @@
 #include "agent/guest/timeline/actions.h"
 
+#include "agent/guest/timeline/patch.h"
 #include "agent/guest/timeline/undo.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/results.h"
@@ -100,6 +101,14 @@ static void join(json_t *newer_json, const json_t *older_json)
         wire_set_string_printf(newer_json, "text", "%s, %s", older.text, newer.text);
 }
 
+/* A joined entry has only the time of its newest part. */
+static void date_patch(const GuestHistoryItem *entry)
+{
+    json_t *patch = json_object_get(remedy_of(entry->undo).params, "change");
+    if (json_object_get(spec_patch(patch).before, "disks"))
+        (void)json_object_set_new(patch, "time", json_real(entry->time));
+}
+
 void timeline_join_actions(GPtrArray *entries)
 {
     g_autoptr(json_t) newest = json_object(); /* task and pool -> entry */
@@ -109,6 +118,7 @@ void timeline_join_actions(GPtrArray *entries)
         const GuestHistoryItem entry = guest_history_item(json);
         const gboolean joins = json_object_del(json, TIMELINE_JOINS) == 0;
         g_autofree char *key = g_strjoin(" ", WIRE_OR(entry, task, ""), entry.pool, NULL);
+        date_patch(&entry);
 
         json_t *newer = joins ? json_object_get(newest, key) : NULL;
         if (newer) {

@@ -23,5 +23,5 @@ TimelineActionRow timeline_find_action_row(const char *method);
 #define TIMELINE_JOINS "joins"
 
 /* entries: of GuestHistoryItem, newest first; borrowed. Removes those that another now covers,
- * and the member TIMELINE_JOINS. */
+ * and the member TIMELINE_JOINS. Gives each patch of disks its time (patch.h). */
 void timeline_join_actions(GPtrArray *entries);

@@ -29,15 +29,15 @@ gboolean spec_patch_covers_field(const char *name)
            !g_strv_contains(guest_spec_part_guest.fixed, name);
 }
 
-static gboolean is_data_disk(const GuestDiskSpec *disk)
+gboolean spec_patch_is_data_disk(const GuestDiskSpec *disk)
 {
     return disk && disk->volume && !disk->cdrom && !disk->seed && !disk->passthrough;
 }
 
 gboolean spec_patch_replaces_volume(const GuestDiskSpec *one, const GuestDiskSpec *other)
 {
-    return is_data_disk(one) && is_data_disk(other) && g_strcmp0(one->name, other->name) == 0 &&
-           !g_str_equal(one->volume, other->volume);
+    return spec_patch_is_data_disk(one) && spec_patch_is_data_disk(other) &&
+           g_strcmp0(one->name, other->name) == 0 && !g_str_equal(one->volume, other->volume);
 }
 
 void spec_patch_copy_image_fields(GuestSpec *spec, const GuestSpec *model)

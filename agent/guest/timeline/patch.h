@@ -7,11 +7,15 @@
 
 #include "backend/guest/spec/spec.h"
 
-#define SPEC_PATCH(X) X(JSON, before) X(JSON, after)
+/* volumes: STORAGE:VOLUME -> the identity of a volume that was taken away (volumes.h). time: of
+ * the change, in seconds since 1970; it stands in for an identity that was not recorded. */
+#define SPEC_PATCH(X) X(JSON, before) X(JSON, after) X(JSON, volumes) X(NUMBER, time)
 WIRE_STRUCT(SpecPatch, spec_patch, SPEC_PATCH)
 
 /* Whether a patch can hold this field of the guest. */
 gboolean spec_patch_covers_field(const char *name);
+/* Whether the disk (may be NULL) has a volume of the guest, and is no medium or seed. */
+gboolean spec_patch_is_data_disk(const GuestDiskSpec *disk);
 /* Whether the two are data disks of the same name, with different volumes. Both may be NULL. */
 gboolean spec_patch_replaces_volume(const GuestDiskSpec *one, const GuestDiskSpec *other);
 

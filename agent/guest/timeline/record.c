@@ -13,6 +13,7 @@
 #include "backend/wire/params/guest.h"
 #include "backend/wire/params/results.h"
 #include "backend/wire/quote.h"
+#include "backend/wire/remedy.h"
 #include "backend/wire/task_text.h"
 
 #include <string.h>
@@ -103,7 +104,7 @@ static void save_entry(const Timeline *timeline, const Cause *cause, json_t *ent
 
 /* Returns FALSE if no setting differs. */
 static gboolean save_changes(const Timeline *timeline, const Cause *cause, const GuestSpec *old,
-                             const GuestSpec *spec)
+                             const GuestSpec *spec, json_t *volumes)
 {
     /* A new guest's first settings are no changes. */
     if (cause->history == TASK_HISTORY_CREATION)
@@ -111,9 +112,15 @@ static gboolean save_changes(const Timeline *timeline, const Cause *cause, const
 
     const TimelineAction action = {cause->method, cause->deletes_disks};
     g_autoptr(json_t) entry = timeline_describe_changes(old, spec, &action);
-    if (entry)
-        save_entry(timeline, cause, entry);
-    return entry != NULL;
+    if (!entry)
+        return FALSE;
+
+    json_t *patch = json_object_get(remedy_of(guest_history_item(entry).undo).params, "change");
+    if (patch && json_object_size(volumes) > 0)
+        (void)json_object_set(patch, "volumes", volumes);
+
+    save_entry(timeline, cause, entry);
+    return TRUE;
 }
 
 /* ---- who is at work ---- */
@@ -367,7 +374,7 @@ static void save_attribute_changes(const Timeline *timeline, const Guest *guest,
 
     /* A guest does not start at boot while it is between two nodes. */
     if (!cause.migrates)
-        (void)save_changes(timeline, &cause, old, spec);
+        (void)save_changes(timeline, &cause, old, spec, NULL);
 }
 
 void timeline_observe_guest(Timeline *timeline, const Guest *guest)
@@ -423,7 +430,7 @@ static GuestSpec *read_settings(const Cause *cause, const char *definition,
 }
 
 void timeline_add_definition(Timeline *timeline, const char *id, const char *before,
-                             const char *after, const json_t *cause)
+                             const char *after, json_t *volumes, const json_t *cause)
 {
     Cause by = cause_of(cause);
     by.guest = id;
@@ -431,7 +438,7 @@ void timeline_add_definition(Timeline *timeline, const char *id, const char *bef
     g_autoptr(json_t) catalog = storage_catalog_build(timeline->table->agent);
     g_autoptr(GuestSpec) old = read_settings(&by, before, catalog);
     g_autoptr(GuestSpec) spec = read_settings(&by, after, catalog);
-    if (old && spec && save_changes(timeline, &by, old, spec))
+    if (old && spec && save_changes(timeline, &by, old, spec, volumes))
         return;
 
     /* Other tasks keep their own records in the definition. */

@@ -50,6 +50,7 @@ void timeline_forget_guest(Timeline *timeline, const char *id);
 /* Returns a new reference to the cause of a change of the definition that is seen now, or NULL
  * if it is unknown. */
 json_t *timeline_find_cause(const Timeline *timeline, const char *id);
-/* Records the differences between two definitions. cause may be NULL. */
+/* Records the differences between two definitions. volumes: as in a SpecPatch. That and cause
+ * may be NULL. */
 void timeline_add_definition(Timeline *timeline, const char *id, const char *before,
-                             const char *after, const json_t *cause);
+                             const char *after, json_t *volumes, const json_t *cause);

@@ -15,12 +15,14 @@
 #include "backend/storage/clone.h"
 #include "backend/storage/credentials.h"
 #include "backend/storage/handle.h"
+#include "backend/storage/identity.h"
 #include "backend/storage/secret.h"
 #include "backend/storage/stream.h"
 #include "backend/storage/tool.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #define CONFIG "/etc/ceph/ceph.conf"
@@ -462,6 +464,22 @@ static guint64 rbd_size(const StorageConfig *storage, const char *volume)
     return (guint64)wire_get_integer(info, "size", 0);
 }
 
+static gboolean rbd_identify(const VolumeHandle *volume, VolumeIdentity *identity,
+                             GError **error)
+{
+    g_autofree char *image = format_rbd_image_spec(&volume->storage, volume->volume);
+    g_autoptr(json_t) info = RUN_JSON(&volume->storage, error, "rbd", "info", image);
+    if (!info)
+        return FALSE;
+
+    /* The prefix has the image's ID, and the time is local. */
+    identity->id = g_strdup(wire_get_string(info, "block_name_prefix", ""));
+    struct tm created = {.tm_isdst = -1};
+    if (strptime(wire_get_string(info, "create_timestamp", ""), "%a %b %d %T %Y", &created))
+        identity->created = (double)mktime(&created);
+    return TRUE;
+}
+
 static char *rbd_volume_name_for_image_spec(const StorageConfig *storage, const char *location)
 {
     g_autofree char *pool = g_strconcat(ceph_pool_name(storage), "/", NULL);
@@ -805,6 +823,7 @@ const StorageDriver storage_driver_rbd = {
     .activate = rbd_activate,
     .deactivate = rbd_deactivate,
     .get_usage = rbd_get_usage,
+    .identify = rbd_identify,
     .read_marker = rbd_read_marker,
     .create_marker = rbd_create_marker,
     .list = rbd_list,

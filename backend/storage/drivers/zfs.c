@@ -17,6 +17,7 @@
 #include "backend/storage/clone.h"
 #include "backend/storage/drivers/zfs_extents.h"
 #include "backend/storage/handle.h"
+#include "backend/storage/identity.h"
 #include "backend/storage/stream.h"
 #include "backend/storage/tool.h"
 #include "backend/wire/message.h"
@@ -76,6 +77,21 @@ static char *read_property(const StorageConfig *storage, const char *volume,
     g_autofree char *value = NULL;
     (void)RUN(storage, QUERY, &value, NULL, "get", "-Hp", "-o", "value", property, full);
     return g_strcmp0(value, "-") == 0 ? NULL : g_steal_pointer(&value);
+}
+
+static gboolean zfs_identify(const VolumeHandle *volume, VolumeIdentity *identity,
+                             GError **error)
+{
+    g_autofree char *full = dataset_name(&volume->storage, volume->volume);
+    g_autofree char *lines = NULL;
+    if (!RUN(&volume->storage, QUERY, &lines, error, "get", "-Hp", "-o", "value",
+             "creation,guid", full))
+        return FALSE;
+
+    char *guid = NULL;
+    identity->created = g_ascii_strtod(lines, &guid);
+    identity->id = g_strdup(g_strstrip(guid));
+    return TRUE;
 }
 
 /* Without its key a dataset is still listed, but it has no device and cannot be mounted. */
@@ -763,6 +779,7 @@ const StorageDriver storage_driver_zfs = {
     .list = zfs_list,
     .scan = zfs_scan,
     .locate = zfs_locate_volume,
+    .identify = zfs_identify,
     .activate_tree = zfs_ensure_dataset_mounted,
     .volume_for_location = zfs_volume_name_for_path,
     .volume_path = zfs_volume_path,
