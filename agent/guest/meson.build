@@ -45,10 +45,12 @@ agent_sources += files(
   'disks/unused.c',
   'recovery/leftover.c',
   'recovery/originals.c',
+  'recovery/rivals.c',
   'recovery/site_marks.c',
   'recovery/start_gate.c',
   'recovery/supersede.c',
   'recovery/unsaved.c',
+  'recovery/writers.c',
   'timeline/actions.c',
   'timeline/changes.c',
   'timeline/merge.c',
@@ -75,6 +77,7 @@ agent_sources += files(
   'rules/restoring.c',
   'rules/room.c',
   'rules/shared_data.c',
+  'rules/sole.c',
   'rules/tenant.c',
 )
 

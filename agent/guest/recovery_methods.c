@@ -6,6 +6,7 @@
 #include "agent/guest/inventory/remote.h"
 #include "agent/guest/inventory/settings.h"
 #include "agent/guest/recovery/originals.h"
+#include "agent/guest/recovery/rivals.h"
 #include "agent/guest/recovery/site_marks.h"
 #include "agent/guest/recovery/start_gate.h"
 #include "agent/guest/recovery/supersede.h"
@@ -21,6 +22,7 @@
 #include "backend/guest/migration/replicated.h"
 #include "backend/guest/refs.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/guest.h"
 #include "backend/wire/params/recovery.h"
 
 #include <string.h>
@@ -236,7 +238,37 @@ static void serve_supersede(Request *request)
                            request);
 }
 
+/* ---- guest.may_run and guest.is_starting ---- */
+
+static void on_rivals_known(const GError *refusal, gpointer request)
+{
+    if (refusal)
+        request_fail(request, g_error_copy(refusal));
+    else
+        request_reply_with_result(request, json_object());
+}
+
+static void serve_may_run(Request *request)
+{
+    const GuestMayRunParams params = guest_may_run_params(request->params);
+    const GuestContender contender = {
+        .id = params.id,
+        .name = WIRE_OR(params, name, "the guest"),
+        .writer = {.native = params.native, .uuid = params.uuid, .disks = params.disks},
+        .starts = !params.plan,
+        .least = params.restores ? SITE_HOLD_LEAVING : SITE_HOLD_ARRIVING};
+    guest_rivals_ask(request->agent->guests, &contender, on_rivals_known, request);
+}
+
+static void serve_is_starting(Request *request)
+{
+    const char *id = guest_is_starting_params(request->params).guest;
+    const gboolean starts = guest_rivals_is_starting(request->agent->guests, id);
+    request_reply_with_result(request, json_pack("{s:b}", "starting", starts));
+}
+
 const HandlerRow handlers_left[] = {
+    {"guest.is_starting", serve_is_starting},        {"guest.may_run", serve_may_run},
     {"guest.start", start_gate_serve_start},         {"recovery.supersede", serve_supersede},
     {"recovery.look", serve_lost_guests_probe},      {"recovery.take", serve_guest_takeover},
     {"recovery.start", serve_recovered_guest_start}, {NULL, NULL}};

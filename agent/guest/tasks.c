@@ -59,9 +59,6 @@ static gboolean precheck_guest_action(TaskStart *start, GError **error)
         return FALSE;
     if (!guest_check_action_allowed(guest, action, error))
         return FALSE;
-    if (action == GUEST_ACTION_START &&
-        !guest_check_not_running_elsewhere(start->agent->guests, guest, error))
-        return FALSE;
 
     if ((action == GUEST_ACTION_START || action == GUEST_ACTION_RESUME) &&
         !guest_site_hold_check(start->agent->guests, guest, SITE_HOLD_ARRIVING, error))

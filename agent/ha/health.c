@@ -130,7 +130,7 @@ HaHealth ha_health_assess(const HaEntry *entry, const HaView *view)
     if (guest_site_hold_get(manager->agent->guests, document->number))
         return format_health(
             RECOVERING, FALSE, "it is held for site %s",
-            guest_site_mark_get(manager->agent->guests, document->number).site);
+            guest_site_hold_get_site(manager->agent->guests, document->number));
     if (view->cluster.nodes[guest.node].ha_error)
         return assess_guest_on_failed_node(entry, view, &guest,
                                            "has no working keeper or watchdog");

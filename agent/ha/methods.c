@@ -1,7 +1,7 @@
 /* ha.*: user-facing methods that show and configure high availability. */
 #include "agent/cluster/effect.h"
 #include "agent/guest/recovery/originals.h"
-#include "agent/guest/recovery/site_marks.h"
+#include "agent/guest/recovery/rivals.h"
 #include "agent/guest/rules/restoring.h"
 #include "agent/ha/away.h"
 #include "agent/ha/keeper_protocol.h"
@@ -237,8 +237,6 @@ static gboolean check_can_add_guest_to_ha(const HaManager *manager, const Guest 
             guest->id, guest->summary->name, guest->id);
     if (!guest_originals_check_not_held(manager->agent->guests, guest, error))
         return FALSE;
-    if (!guest_site_hold_check(manager->agent->guests, guest, SITE_HOLD_UNPAIRED, error))
-        return FALSE;
     if (!guest_check_not_restoring(guest->summary->native, guest->summary->name, error))
         return FALSE;
 
@@ -251,6 +249,27 @@ static gboolean check_can_add_guest_to_ha(const HaManager *manager, const Guest 
         "majority is left when one is lost; this cluster has %u: %s",
         HA_NODES_LEAST, MAX(count, 1),
         count == 2 ? "add a node, or run 'gantry cluster device add HOST'" : "add nodes first");
+}
+
+static void on_rivals_known(const GError *refusal, gpointer user)
+{
+    AddRequest *adding = user;
+    if (refusal) {
+        request_fail(adding->request, g_error_copy(refusal));
+        g_free(adding->id);
+        g_free(adding);
+        return;
+    }
+
+    HaManager *manager = adding->request->agent->ha;
+    ha_send_query_to_all_nodes(manager, &(HaQuery){.calls = ha_build_guest_prereq_check_rpcs(
+                                                       manager->agent->node, adding->id, TRUE),
+                                                   .except = manager->agent->node,
+                                                   .awaited = adding->id,
+                                                   .seconds = HA_REACH_SECONDS,
+                                                   .done = on_nodes_probed,
+                                                   .drop = ha_add_request_free,
+                                                   .user = adding});
 }
 
 /* Puts a local guest under HA, and replies once this node holds a lease. */
@@ -266,14 +285,11 @@ static void serve_ha_add(Request *request)
 
     AddRequest *adding = g_new(AddRequest, 1);
     *adding = (AddRequest){request, g_strdup(guest->id)};
-    ha_send_query_to_all_nodes(manager, &(HaQuery){.calls = ha_build_guest_prereq_check_rpcs(
-                                                       manager->agent->node, guest->id, TRUE),
-                                                   .except = manager->agent->node,
-                                                   .awaited = guest->id,
-                                                   .seconds = HA_REACH_SECONDS,
-                                                   .done = on_nodes_probed,
-                                                   .drop = ha_add_request_free,
-                                                   .user = adding});
+
+    /* HA would take a copy that runs elsewhere for a leftover, and end it. */
+    GuestTable *table = request->agent->guests;
+    const GuestContender contender = guest_contender_of(table, guest, SITE_HOLD_UNPAIRED);
+    guest_rivals_ask(table, &contender, on_rivals_known, adding);
 }
 
 /* ---- finding a guest on any node (its node may be permanently down) ---- */

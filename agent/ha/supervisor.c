@@ -1,6 +1,7 @@
 #include "agent/ha/supervisor.h"
 
 #include "agent/guest/lifecycle/stop_all.h"
+#include "agent/ha/alone.h"
 #include "agent/ha/away.h"
 #include "agent/ha/manager/private.h"
 #include "backend/base/error.h"
@@ -70,6 +71,11 @@ static void update_wanted_state_from_power_task(Agent *agent, const TaskInfo *in
         entry->wish = run ? WISH_RUN : WISH_STOP;
 }
 
+static gboolean has_fenced(const Agent *agent, const char *node)
+{
+    return agent->ha && ha_node_fenced_at(agent->ha, node) != 0;
+}
+
 const GuestSupervisor ha_supervisor = {
     .has = is_managed_by_ha,
     .state = get_guest_ha_state,
@@ -80,5 +86,6 @@ const GuestSupervisor ha_supervisor = {
     .lets_take = check_placement_allows_takeover,
     .power_task = update_wanted_state_from_power_task,
     .node_is_leaving = ha_node_is_shutting_down,
+    .has_fenced = has_fenced,
     .away_since = ha_node_away_since,
 };

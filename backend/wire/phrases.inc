@@ -167,6 +167,8 @@
  "Return of guests to {@|the node} planned", "plan"},
 {"node.undrain", "Bring the guests back to {@|the node}", "{@|The node} has its guests back"},
 {"migration.check", "Check whether a guest can migrate here"},
+{"guest.is_starting", "Find out whether {@} is starting"},
+{"guest.may_run", "Check that a guest runs nowhere else"},
 {"migration.needs", "Find out who uses a volume"},
 {"migration.prepare", "Prepare a migration's check"},
 {"migration.outcome", "Find out how a migration ended"},

@@ -145,6 +145,7 @@ def settings(call):
     call("ha.store", number=100)
     call("node.unsaved")
     call("cluster.needs", paths=["/srv/shared"])
+    call("guest.may_run", name="box")
     call("task.cancel", task=call("cluster.invite", waits=False)["task"], idle=False)
     call("notify.add", name="hook", to=f"{URL}/hook")
     call("notify.test")

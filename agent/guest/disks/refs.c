@@ -17,15 +17,22 @@
 #include "backend/guest/driver.h"
 #include "backend/peer/directory.h"
 #include "backend/storage/device.h"
+#include "backend/storage/drivers/files.h"
+#include "backend/storage/filesystem/layer.h"
+#include "backend/storage/handle.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/results.h"
 #include "backend/wire/values/volume_name.h"
 
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #define PROBE ".gantry-probe-"
+
+enum { GFS2_MAGIC = 0x01161970 };
 
 struct ClusterPathUsage {
     char *node, *person;
@@ -329,14 +336,38 @@ static gboolean take_next_member(gpointer user, gpointer item, GError **error)
     return *index < poll->self->members->len;
 }
 
+static json_t *call_member(const ClusterPathUsage *self, const char *node, const char *method,
+                           json_t *params, GError **error)
+{
+    g_autoptr(PeerDirectory) peers = peer_directory_from_corosync(error);
+    if (!peers) {
+        json_decref(params);
+        return NULL;
+    }
+
+    const PeerTarget to = {.peers = peers,
+                           .local_node = self->node,
+                           .node = node,
+                           .port = self->port,
+                           .user = self->person};
+    return peer_call(to, method, params, error);
+}
+
+json_t *cluster_path_usage_call_member(const ClusterPathUsage *refs, const char *node,
+                                       const char *method, json_t *params)
+{
+    if (is_asked(refs, node))
+        return call_member(refs, node, method, params, NULL);
+
+    json_decref(params);
+    return NULL;
+}
+
 static gboolean ask_member(gpointer user, gpointer item, GError **error)
 {
     const Poll *poll = user;
     const guint index = *(const guint *)item;
     const char *node = poll->self->members->pdata[index];
-    g_autoptr(PeerDirectory) peers = peer_directory_from_corosync(error);
-    if (!peers)
-        return FALSE;
 
     json_t *params = json_deep_copy(poll->question);
     if (poll->query->native && g_strcmp0(poll->query->beside, node) == 0) {
@@ -344,12 +375,7 @@ static gboolean ask_member(gpointer user, gpointer item, GError **error)
         wire_set_string(params, "native", poll->query->native);
     }
 
-    const PeerTarget to = {.peers = peers,
-                           .local_node = poll->self->node,
-                           .node = node,
-                           .port = poll->self->port,
-                           .user = poll->self->person};
-    g_autoptr(json_t) answer = peer_call(to, "migration.needs", params, error);
+    g_autoptr(json_t) answer = call_member(poll->self, node, "migration.needs", params, error);
     if (!answer)
         return FALSE;
 
@@ -416,4 +442,66 @@ static GPtrArray *find_path_users_in_cluster(const GuestRefsQuery *query, gconst
             "no file is removed while it is not known whether other guests use it: %s",
             failure->message);
     return g_steal_pointer(&users);
+}
+
+/* ---- whether two nodes mean the same by a path ---- */
+
+static gboolean is_in_shared_storage(const json_t *catalog, const char *path)
+{
+    g_autofree char *volume = NULL;
+    return storage_is_shared_by_nodes(catalog,
+                                      storage_name_for_location(catalog, path, &volume));
+}
+
+gboolean cluster_path_is_on_shared_storage(const json_t *catalog, const char *path)
+{
+    static const guint32 types[] = {NFS_SUPER_MAGIC,  CIFS_SUPER_MAGIC,  SMB2_SUPER_MAGIC,
+                                    CEPH_SUPER_MAGIC, OCFS2_SUPER_MAGIC, GFS2_MAGIC,
+                                    FUSE_SUPER_MAGIC};
+
+    /* It may be the storage's own directory. */
+    g_autofree char *inside = g_build_filename(path, "file", NULL);
+    if (is_in_shared_storage(catalog, inside))
+        return TRUE;
+
+    struct statfs status;
+    if (statfs(path, &status) < 0)
+        return FALSE;
+
+    for (size_t i = 0; i < G_N_ELEMENTS(types); i++)
+        if ((guint32)status.f_type == types[i])
+            return TRUE;
+    return FALSE;
+}
+
+static gboolean can_be_probed(const char *path)
+{
+    if (g_str_has_prefix(path, "/dev/") || ext4_layer_is_container_mount(path))
+        return FALSE;
+    return guest_refs_path_exists(path);
+}
+
+gboolean cluster_path_usage_is_same_on_node(const ClusterPathUsage *refs, const char *path,
+                                            const char *node)
+{
+    if (is_in_shared_storage(refs->storages, path) || storage_device_is_shared(path))
+        return TRUE;
+    if (!can_be_probed(path))
+        return FALSE;
+    if (!is_asked(refs, node))
+        return cluster_path_is_on_shared_storage(refs->storages, path);
+
+    g_autoptr(GPtrArray) members = g_ptr_array_new();
+    g_ptr_array_add(members, (gpointer)(gintptr)node);
+    ClusterPathUsage one = *refs;
+    one.members = members;
+
+    g_autoptr(GPtrArray) paths = g_ptr_array_new();
+    g_ptr_array_add(paths, (gpointer)(gintptr)path);
+    g_autoptr(GPtrArray) users = g_ptr_array_new_with_free_func(g_free);
+    g_ptr_array_set_size(users, 1);
+
+    if (!query_members(&one, &(GuestRefsQuery){.paths = paths}, users, NULL))
+        return cluster_path_is_on_shared_storage(refs->storages, path);
+    return users->pdata[0] != NULL;
 }

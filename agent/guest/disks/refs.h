@@ -25,3 +25,13 @@ void cluster_path_usage_free(ClusterPathUsage *refs);
 /* Returns GuestSettings with which guest drivers look for the users of a path on all nodes, not
  * just this one. Valid as long as the ClusterPathUsage. */
 const GuestSettings *cluster_path_usage_guest_settings(const ClusterPathUsage *refs);
+
+/* Returns the answer of another node that is online, or NULL. Steals params. Blocks. */
+json_t *cluster_path_usage_call_member(const ClusterPathUsage *refs, const char *node,
+                                       const char *method, json_t *params);
+/* Whether the path is in a shared storage, or on a file system of a network. Blocks. */
+gboolean cluster_path_is_on_shared_storage(const json_t *catalog, const char *path);
+/* Whether a path that a guest of another node uses is the same file there as here. If that node
+ * cannot be asked, the function above decides. Blocks. */
+gboolean cluster_path_usage_is_same_on_node(const ClusterPathUsage *refs, const char *path,
+                                            const char *node);

@@ -1,9 +1,8 @@
 /* inventory/duplicates - alarms for guests that exist on this node and on another at once.
  *
  * This happens when a guest was started elsewhere while its node was offline and that node
- * returns, or when a user defines it on two nodes. If both run, they write to the same disks. A
- * node with such a guest raises an alarm at once, and does not start it while it runs
- * elsewhere.
+ * returns, or when a user defines it on two nodes. A node with such a guest raises a warning at
+ * once. The alarm is an error while the guest runs beside a rival (recovery/rivals.h).
  *
  * guest_reconcile() finds the twins. Migrating guests are not duplicates, nor are HA guests,
  * which HA handles itself.
@@ -19,6 +18,7 @@
 #include "agent/guest/inventory/guests_private.h"
 #include "agent/guest/inventory/missing.h"
 #include "agent/guest/recovery/originals.h"
+#include "agent/guest/recovery/rivals.h"
 #include "agent/store/paths.h"
 #include "backend/base/each.h"
 #include "backend/base/error.h"
@@ -78,37 +78,6 @@ static gboolean is_gone_elsewhere(const GuestTable *table, ClusterGuestItem twin
     return TRUE;
 }
 
-static gboolean is_running(const GuestTable *table, const json_t *other)
-{
-    const ClusterGuestItem item = cluster_guest_item(other);
-    if (is_gone_elsewhere(table, item))
-        return FALSE;
-
-    GuestState state;
-    return guest_state_from_name(WIRE_OR(item, state, ""), &state) &&
-           guest_state_is_active(state);
-}
-
-gboolean guest_check_not_running_elsewhere(const GuestTable *table, const Guest *guest,
-                                           GError **error)
-{
-    g_autoptr(json_t) other = find_duplicate_guest_on_other_node(table->copies, guest);
-    if (!other || !is_running(table, other))
-        return TRUE;
-
-    const ClusterGuestItem item = cluster_guest_item(other);
-    const char *node = item.node, *id = item.id;
-    gboolean lost =
-        g_hash_table_contains(cluster_manager_lost_nodes(table->agent->cluster), node);
-    return wire_fail(
-        error, WIRE_ERROR_STATE,
-        "%s %s runs on %s already, as %s%s: running both would corrupt its disks. %s",
-        guest->id, guest->summary->name, node, id,
-        lost ? " (last known state; that node is offline)" : "",
-        lost ? "If that node is off for good, remove it from the cluster first"
-             : "Delete the one that is not needed");
-}
-
 gboolean guest_table_may_have_duplicate(const GuestTable *table, const char *native)
 {
     return g_hash_table_contains(table->documents->ledger->elsewhere, native) &&
@@ -130,12 +99,9 @@ static gboolean raise_alarm(const GuestDuplicates *copies, const Guest *guest, c
     const ClusterGuestItem other = cluster_guest_item(found);
     const char *name = guest->summary->name, *own = table->agent->node;
 
-    if (found && guest_state_is_active(guest->summary->state) && is_running(table, found)) {
-        alarms_raise(
-            alarms, EVENT_ERROR, key, guest->id,
-            "%s runs twice, here on %s as %s and on %s as %s, and both write to its disks: "
-            "stop one of them at once",
-            name, own, guest->id, other.node, other.id);
+    const char *conflict = guest_rivals_get_conflict(table, guest);
+    if (conflict) {
+        alarms_raise(alarms, EVENT_ERROR, key, guest->id, "%s", conflict);
         return TRUE;
     }
     if (guest_originals_will_remove(table, guest))

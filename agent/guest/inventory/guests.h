@@ -151,9 +151,6 @@ void guest_table_remove_orphan(GuestTable *table, const char *id);
 /* Call when the guest with that number belongs to another node and is gone from this one. Frees
  * any other number that this node gave it meanwhile. */
 void guest_table_forget_departed_guest(GuestTable *table, const char *native, int number);
-/* Fails with WIRE_ERROR_STATE if the guest is running on another node: see duplicates.c. */
-gboolean guest_check_not_running_elsewhere(const GuestTable *table, const Guest *guest,
-                                           GError **error);
 
 /* Returns the guest's metadata (tags, notes) as a new object, empty if there is none. */
 json_t *guest_table_get_metadata(const GuestTable *table, const Guest *guest);

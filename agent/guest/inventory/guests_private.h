@@ -31,6 +31,7 @@ struct GuestTable {
     GuestDuplicates *copies;
     struct GuestOriginals *originals;
     struct GuestSiteMarks *site_marks;
+    struct GuestRivals *rivals;
     struct StartGate *gate;
     struct Timeline *timeline;
     GHashTable *reported;  /* native -> its last GuestSummary, even if it is not listed yet */

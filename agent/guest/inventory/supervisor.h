@@ -27,6 +27,8 @@ typedef struct GuestSupervisor {
     void (*power_task)(Agent *agent, const TaskInfo *info, gboolean run);
     /* Whether the node is shutting down or rebooting, so that no guest may start. */
     gboolean (*node_is_leaving)(void);
+    /* Whether another node is known to hold no lease, so that it runs no HA guest. */
+    gboolean (*has_fenced)(const Agent *agent, const char *node);
     /* Returns when an offline node announced its shutdown, by that node's clock; or 0. */
     gint64 (*away_since)(const Agent *agent, const char *node);
 } GuestSupervisor;

@@ -6,6 +6,7 @@
 #include "agent/guest/inventory/guests_private.h"
 #include "agent/guest/inventory/identity.h"
 #include "agent/guest/recovery/originals.h"
+#include "agent/guest/recovery/rivals.h"
 #include "agent/guest/recovery/site_marks.h"
 #include "agent/guest/recovery/start_gate.h"
 #include "agent/guest/timeline/record.h"
@@ -137,7 +138,7 @@ static void carry_out(const ReconcileAction *action, gpointer user)
     }
 }
 
-static void on_original_changed(GuestTable *table, const char *native)
+static void queue_duplicate_check(GuestTable *table, const char *native)
 {
     guest_duplicates_queue_check(table->copies, native);
 }
@@ -174,8 +175,9 @@ GuestTable *guest_table_new(Agent *agent)
     table->lost = lost_guests_new(agent->inventory, agent->store, table->documents);
     lost_guests_set_unreachable_nodes(table->lost, cluster_manager_lost_nodes(agent->cluster));
     table->copies = guest_duplicates_new(table);
-    table->originals = guest_originals_new(table, on_original_changed);
+    table->originals = guest_originals_new(table, queue_duplicate_check);
     table->site_marks = guest_site_marks_new(table, start_gate_update_site_holds);
+    table->rivals = guest_rivals_new(table, queue_duplicate_check);
     table->gate = start_gate_new(table);
 
     return table;
@@ -205,6 +207,7 @@ void guest_table_free(GuestTable *table)
     g_hash_table_destroy(table->works);
     g_hash_table_destroy(table->departed);
     start_gate_free(table->gate);
+    guest_rivals_free(table->rivals);
     guest_site_marks_free(table->site_marks);
     guest_originals_free(table->originals);
     guest_duplicates_free(table->copies);

@@ -5,6 +5,7 @@
 #include "agent/guest/lifecycle/rollback.h"
 #include "agent/guest/lifecycle/snapshots.h"
 #include "agent/guest/rules/admission.h"
+#include "agent/guest/rules/sole.h"
 #include "agent/guest/steps/start.h"
 #include "backend/base/error.h"
 #include "backend/base/error_reason.h"
@@ -190,6 +191,19 @@ static gboolean check_new_definition_allowed(const GuestTask *task, const TaskRe
         error);
 }
 
+static gboolean check_may_resume(const GuestTask *task, const TaskRequest *request,
+                                 GError **error)
+{
+    g_autoptr(GuestSpec) live =
+        task->driver->get_spec(&task->settings, request->native, FALSE, NULL);
+    const GuestAdmission admission = {
+        .reason = GUEST_ADMIT_START, .request = request, .after = live, .starts = TRUE};
+    if (!guest_sole_check(&admission, error))
+        return FALSE;
+
+    return ha_stored_ensure(request->native, error);
+}
+
 static gboolean take_snapshot(const TaskRequest *request, const GuestSettings *settings,
                               const Job *job, GError **error)
 {
@@ -234,7 +248,7 @@ static gboolean perform_action(const GuestTask *task, const TaskRequest *request
     case GUEST_ACTION_SNAPSHOT_SET:
         return describe_snapshot(request, job, error);
     case GUEST_ACTION_RESUME:
-        admitted = ha_stored_ensure(request->native, error);
+        admitted = check_may_resume(task, request, error);
         break;
     case GUEST_ACTION_DEFINE:
         admitted = check_new_definition_allowed(task, request, job, error);

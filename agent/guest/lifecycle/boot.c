@@ -240,7 +240,7 @@ static gboolean is_due_to_start(const GuestBoot *boot, const Guest *guest, Pendi
         return FALSE;
 
     const SiteHold hold = guest_site_hold_get(agent->guests, guest->number);
-    if (hold == SITE_HOLD_ORIGINAL || hold == SITE_HOLD_UNPAIRED)
+    if (hold >= SITE_HOLD_ORIGINAL || hold == SITE_HOLD_UNPAIRED)
         return FALSE;
 
     g_autoptr(json_t) metadata = guest_table_get_metadata(agent->guests, guest);

@@ -16,6 +16,7 @@ typedef enum {
     SITE_HOLD_ARRIVING,
     SITE_HOLD_LEAVING,
     SITE_HOLD_ORIGINAL,
+    SITE_HOLD_FOREIGN, /* it has no mark, but the other site owns the guest with its UUID */
 } SiteHold;
 
 typedef struct GuestSiteMarks GuestSiteMarks;
@@ -30,9 +31,18 @@ void guest_site_marks_free(GuestSiteMarks *marks);
 GHashTable *guest_site_marks_get_all(const GuestTable *table);
 SiteMark guest_site_mark_get(const GuestTable *table, int number);
 
+/* Whether no guest has a mark, and no other site owns any. */
+gboolean guest_site_marks_are_empty(const GuestTable *table);
+
+/* Only a guest of this node can have SITE_HOLD_FOREIGN. */
 SiteHold guest_site_hold_get(const GuestTable *table, int number);
+/* Returns the site that holds the guest or has marked it, or NULL. */
+const char *guest_site_hold_get_site(const GuestTable *table, int number);
 /* Whether the guest is not meant to run, now or later. */
 gboolean guest_site_hold_is_lasting(const GuestTable *table, int number);
 /* Fails with WIRE_ERROR_STATE if the guest's hold is `least` or a stronger one. */
 gboolean guest_site_hold_check(const GuestTable *table, const Guest *guest, SiteHold least,
+                               GError **error);
+/* Likewise for a guest without a mark, which need not exist yet. uuid may be NULL. */
+gboolean guest_site_check_uuid(const GuestTable *table, const char *uuid, const char *name,
                                GError **error);

@@ -148,11 +148,11 @@ static gboolean has_rival(const GuestTable *table, const char *native)
 {
     if (!store_is_standalone(table->agent->store))
         return TRUE;
-    if (g_hash_table_size(guest_site_marks_get_all(table)) == 0)
+    if (guest_site_marks_are_empty(table))
         return FALSE;
 
     const int number = guest_documents_get_vmid(table->documents, native);
-    return guest_site_mark_get(table, number).site != NULL;
+    return guest_site_hold_get_site(table, number) != NULL;
 }
 
 static void update_autostart_list(StartGate *gate)
@@ -219,6 +219,10 @@ static GHashTable *list_held_for_sites(const StartGate *gate)
         if (native && is_held_for_site(gate, number, native))
             g_hash_table_add(natives, g_strdup(native));
     }
+
+    HASH_EACH (const Guest, guest, gate->table->by_native)
+        if (guest_site_hold_get(gate->table, guest->number) == SITE_HOLD_FOREIGN)
+            g_hash_table_add(natives, g_strdup(guest->summary->native));
     return natives;
 }
 
@@ -515,8 +519,6 @@ static gboolean open_gate(const Request *request, const Guest *guest, GError **e
 
     /* Only the agent's own requests, such as a schedule's, have a callback. */
     if (request->done && !check_may_start_by_itself(table, guest, error))
-        return FALSE;
-    if (!guest_check_not_running_elsewhere(table, guest, error))
         return FALSE;
 
     g_hash_table_replace(gate->opened, g_strdup(guest->summary->native),

@@ -12,6 +12,7 @@
 #include "agent/guest/rules/quota.h"
 #include "agent/guest/rules/restoring.h"
 #include "agent/guest/rules/shared_data.h"
+#include "agent/guest/rules/sole.h"
 #include "agent/guest/rules/tenant.h"
 #include "agent/storage/media.h"
 #include "backend/base/each.h"
@@ -539,6 +540,7 @@ static const struct {
     {check_quota, DEFINING},
     {check_hookscript, DEFINING},
     {list_missing_hookscript, ON(MIGRATE) | ON(PLACE)},
+    {guest_sole_check, ON(COPY) | ON(ROLLBACK) | ON(START)},
     {reserve_addresses, ON(COPY) | ON(ROLLBACK) | ON(START)},
     {check_storages_of_binds, DEFINING | ON(START)},
     {list_failed_storages_of_binds, ON(MIGRATE) | ON(PROBE) | ON(PLACE)},
@@ -596,7 +598,10 @@ gboolean guest_check_operation_preconditions(GuestAdmitReason reason,
                                       spec,
                                       job,
                                       .starts = reason == GUEST_ADMIT_START};
-    if (!spec)
-        return check_ha_lease_allows_start(&admission, error);
-    return guest_check_admission_rules(&admission, error);
+    if (spec)
+        return guest_check_admission_rules(&admission, error);
+
+    if (!guest_sole_check(&admission, error))
+        return FALSE;
+    return check_ha_lease_allows_start(&admission, error);
 }

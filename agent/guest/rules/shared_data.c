@@ -1,5 +1,6 @@
 #include "agent/guest/rules/shared_data.h"
 
+#include "agent/guest/disks/refs.h"
 #include "agent/guest/inventory/guests.h"
 #include "agent/guest/rules/obstacle.h"
 #include "agent/task/agent_call.h"
@@ -9,21 +10,16 @@
 #include "backend/guest/backup/binds.h"
 #include "backend/guest/migration/ops.h"
 #include "backend/guest/spec/application.h"
-#include "backend/storage/drivers/files.h"
 #include "backend/storage/filesystem/layer.h"
-#include "backend/storage/handle.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/results.h"
 #include "backend/wire/remedy.h"
-#include "backend/wire/values/volume_name.h"
 
 #include <fcntl.h>
-#include <linux/magic.h>
-#include <sys/vfs.h>
 
 #define START_LOCKS "/run/gantry-shared-data.lock"
 
-enum { LOCK_SECONDS = 120, GFS2_MAGIC = 0x01161970 };
+enum { LOCK_SECONDS = 120 };
 
 /* Returns the directories (char *) that keep the two from running at once. */
 static GPtrArray *list_contested(const GuestSpec *spec, const GuestSpec *other)
@@ -114,28 +110,6 @@ static gboolean check_this_node(const GuestAdmission *admission, const char *nat
 
 /* ---- other nodes ---- */
 
-static gboolean is_shared_by_nodes(const json_t *catalog, const char *directory)
-{
-    static const guint32 types[] = {NFS_SUPER_MAGIC,  CIFS_SUPER_MAGIC,  SMB2_SUPER_MAGIC,
-                                    CEPH_SUPER_MAGIC, OCFS2_SUPER_MAGIC, GFS2_MAGIC,
-                                    FUSE_SUPER_MAGIC};
-
-    g_autofree char *volume = NULL;
-    g_autofree char *inside = g_build_filename(directory, "file", NULL);
-    if (storage_is_shared_by_nodes(catalog,
-                                   storage_name_for_location(catalog, inside, &volume)))
-        return TRUE;
-
-    struct statfs status;
-    if (statfs(directory, &status) < 0)
-        return FALSE;
-
-    for (size_t i = 0; i < G_N_ELEMENTS(types); i++)
-        if ((guint32)status.f_type == types[i])
-            return TRUE;
-    return FALSE;
-}
-
 /* Reads the cluster's copy of the definition. Returns NULL if there is none. */
 static GuestSpec *read_remote_spec(const TaskRequest *request, const ClusterGuestItem *guest)
 {
@@ -166,7 +140,8 @@ static gboolean check_remote_guest(const GuestAdmission *admission,
         return TRUE;
 
     PTR_EACH (const char, directory, contested) {
-        if (shown && is_shared_by_nodes(admission->settings->storages, directory))
+        if (shown &&
+            cluster_path_is_on_shared_storage(admission->settings->storages, directory))
             return refuse(admission->after, other, directory, error);
 
         job_warn(admission->job,
@@ -201,54 +176,6 @@ static gboolean check_other_nodes(const GuestAdmission *admission, GError **erro
     return TRUE;
 }
 
-/* ---- copies of a configuration ---- */
-
-static gboolean is_own_root(const TaskRequest *request, const char *source)
-{
-    g_autofree char *directory = g_strconcat(request->native, "/", NULL);
-    return g_str_has_prefix(source, directory) ||
-           volume_name_owner_vmid(source, NULL) == guest_number_in_id(request->object);
-}
-
-/* After `cp -a`, a configuration still names its original's root. LXC allows that, so it is
- * only a warning. A container with its own root is spared the reading of all the others. */
-static void warn_of_borrowed_root(const GuestAdmission *admission)
-{
-    const TaskRequest *request = admission->request;
-    const GuestDiskSpec *root = guest_spec_disk(admission->after, "/");
-    if (!root || !root->source || is_own_root(request, root->source))
-        return;
-
-    g_autofree char *path = g_path_get_dirname(request->native);
-    g_autoptr(GError) failure = NULL;
-    g_autoptr(GPtrArray) names = directory_list(path, &failure);
-    if (!names) {
-        job_warn(admission->job, "cannot check whether another container has the same root: %s",
-                 failure->message);
-        return;
-    }
-
-    const GuestDriver *driver = guest_driver_of(GUEST_KIND_CT);
-    PTR_EACH (const char, name, names) {
-        g_autofree char *neighbour = g_build_filename(path, name, NULL);
-        if (g_str_equal(neighbour, request->native))
-            continue;
-
-        g_autoptr(GuestSpec) other =
-            driver->get_spec(admission->settings, neighbour, TRUE, NULL);
-        const GuestDiskSpec *its = other ? guest_spec_disk(other, "/") : NULL;
-        if (!its || g_strcmp0(its->source, root->source) != 0)
-            continue;
-
-        job_warn(
-            admission->job,
-            "%s has the same root file system as %s, %s, so each changes the other's files. "
-            "For a separate copy, use 'gantry guest clone'",
-            request->name, name, root->source);
-        return;
-    }
-}
-
 /* ---- the rules ---- */
 
 /* An ext4 volume must not be mounted before the start is allowed. The hook sees its links. */
@@ -263,9 +190,6 @@ static const char *find_readable_root(const GuestSpec *spec)
 gboolean guest_shared_data_check(const GuestAdmission *admission, GError **error)
 {
     const TaskRequest *request = admission->request;
-    if (admission->reason == GUEST_ADMIT_START)
-        warn_of_borrowed_root(admission);
-
     if (!admission->starts || !guest_is_application(admission->after))
         return TRUE;
 

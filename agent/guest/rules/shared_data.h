@@ -6,8 +6,7 @@
 #include "agent/guest/rules/admission.h"
 
 /* The rule of admission.c for a start, against the guests of all nodes. It fails with
- * WIRE_ERROR_STATE. Starts that could conflict on this node wait for the task's process.
- * Also warns if a container starts on the root of another. */
+ * WIRE_ERROR_STATE. Starts that could conflict on this node wait for the task's process. */
 gboolean guest_shared_data_check(const GuestAdmission *admission, GError **error);
 /* The rule for a guest that would migrate here. */
 gboolean guest_shared_data_list(const GuestAdmission *admission, GError **error);

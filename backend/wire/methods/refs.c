@@ -25,6 +25,16 @@ static const WireParameter needs_here_parameters[] = {
     EXCEPT,
     END_OF_PARAMETERS};
 
+static const WireParameter may_run_parameters[] = {
+    {"id", WIRE_TYPE_STRING, false, 0, 63, .help = "the guest's ID, if it has one"},
+    {"name", WIRE_TYPE_STRING, false, 0, 4096, .help = "its name, for the refusal"},
+    {"native", WIRE_TYPE_STRING, false, 0, 4096, .help = "its identifier in libvirt or LXC"},
+    {"uuid", WIRE_TYPE_STRING, false, 0, 4096, .help = "the UUID in its definition"},
+    {"disks", WIRE_TYPE_STRINGS, false, 0, 1024, .help = "the locations that it writes"},
+    {"plan", WIRE_TYPE_BOOLEAN, false, .help = "the task will not start it"},
+    {"restores", WIRE_TYPE_BOOLEAN, false, .help = "its restore is about to start it"},
+    END_OF_PARAMETERS};
+
 static const WireParameter removal_parameters[] = {
     GUEST,
     {"disks", WIRE_TYPE_STRINGS, false, 0, 64, .help = "with these disks"},
@@ -67,6 +77,11 @@ const WireMethod wire_methods_needs[] = {
     {"migration.needs", PEER, false, false, needs_here_parameters,
      "which guests of this node use paths of another node",
      "users of each path, as text or null"},
+    {"guest.may_run", ADMIN, false, false, may_run_parameters,
+     "checks for a task that a guest neither runs elsewhere nor belongs to another site",
+     "an empty object; an error if it must not run"},
+    {"guest.is_starting", PEER, false, false, PARAMETERS(GUEST),
+     "whether a guest of this node runs, or a task is about to start it", "starting"},
     {"guest.removal", ADMIN, false, false, removal_parameters,
      "what deleting a guest would remove, and what would stay",
      "files, kept and any references; an error when it would be refused",

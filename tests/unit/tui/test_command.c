@@ -576,6 +576,7 @@ static void test_methods_have_commands(void)
         "storage.rescan",                                                /* likewise */
         "disk.scan",                                                     /* likewise */
         "vnet.assign", "vnet.sync",                                      /* tasks call them */
+        "guest.may_run",                                                 /* likewise */
         "firewall.prepare", /* a guest that arrives calls it */
         "firewall.trace",   /* firewall.check calls it */
         /* node updates, upgrade and reboot */

@@ -112,7 +112,7 @@ static const struct {
      "the steps of a second site's checks, drills, recoveries and handovers"},
     {"import.list import.plan import.taken", "the steps of an import"},
     {"backup.audited backup.settings ha.may_change ha.start ha.store notify.ping vnet.assign "
-     "vnet.sync",
+     "vnet.sync guest.may_run",
      "the agent calls it"},
     {"guest.change guest.agent guest.exec task.sequence guest.sizes storage.kinds "
      "firewall.macros disk.init_gpt backup.config guest.attach api.stated api.state "
