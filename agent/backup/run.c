@@ -45,11 +45,12 @@ enum { FULL_DAYS = 30, FREEZE_SECONDS = 60, DAY_S = 86400 };
 
 /* Parameters added by add_backup_task_params(), beside the claims. Tags and notes are part of a
  * backup. quota: that of the guest's pool, if a tenant makes the backup. job_storage: see
- * find_storage_of_job(). */
+ * find_storage_of_job(). usual_disks, usual_paths: see find_usual_exclusions(). */
 #define RUN_EXTRAS(X)                                                                          \
     X(JSON, document)                                                                          \
     X(STRING, identity)                                                                        \
-    X(STRING, pool_identity) X(JSON, quota) X(STRING, job_storage)
+    X(STRING, pool_identity)                                                                   \
+    X(JSON, quota) X(STRING, job_storage) X(STRINGS, usual_disks) X(STRINGS, usual_paths)
 WIRE_STRUCT(RunExtras, run_extras, RUN_EXTRAS)
 
 /* backup.run's journal, which the guest driver extends. ended: the backup is complete, and only
@@ -175,6 +176,8 @@ static void report_exclusions(const GuestBackup *backup, json_t *result)
         wire_array_add_printf(remarks, "disk %s is left out", disk);
     STRINGS_EACH (pattern, info->excluded_paths)
         wire_array_add_printf(remarks, "paths that match %s are left out", pattern);
+    if (!info->whole)
+        wire_array_add(remarks, "the backup is partial, so it replaces no whole one");
 
     guest_binds_report_excluded(info->excluded_binds, info->job != NULL, backup->job, result);
 }
@@ -257,6 +260,8 @@ static gboolean back_up_to_store(const TaskRequest *request, BackupStore *store,
         .on_pause = on_backup_pause_or_resume,
         .exclude_disks = params.exclude_disks,
         .exclude_paths = params.exclude_paths,
+        .usual_disks = extras.usual_disks,
+        .usual_paths = extras.usual_paths,
         .excluded = excluded,
         .binds = binds,
         .user = request,
@@ -531,33 +536,74 @@ static gboolean clean_up_interrupted_backup(const TaskRequest *request, const js
     return TRUE;
 }
 
-/* Returns the storage of one of the guest's jobs (g_free), if the backup goes by default to one
- * that none of them uses; else NULL. */
-static char *find_storage_of_job(const TaskStart *start)
+/* Returns a new array with the BackupJobItem of each enabled job that saves the guest. */
+static json_t *list_jobs_of_guest(const TaskStart *start)
 {
     const Agent *agent = start->agent;
-    if (backup_run_params(start->params).storage || !agent->schedules)
-        return NULL;
+    json_t *found = json_array();
+    if (!agent->schedules)
+        return found;
 
-    g_autoptr(json_t) catalog = storage_catalog_read_for_this_node(agent);
     g_autoptr(json_t) jobs = schedule_table_to_json(agent->schedules, "backup.all");
     const json_t *guest = inventory_find(agent->inventory, OBJECT_GUEST, start->object);
-    const char *usual = backup_storage_choose(catalog, NULL, NULL);
-    const char *other = NULL;
-
     WIRE_EACH (backup_job_item, job, jobs) {
         if (!job.enabled || (job.node && !g_str_equal(job.node, agent->node)))
             continue;
 
         const BackupAllParams params = backup_all_params(job.params);
-        if (!backup_selection_includes(&params, guest))
-            continue;
+        if (backup_selection_includes(&params, guest))
+            json_array_append(found, job.json);
+    }
+    return found;
+}
 
-        other = backup_storage_choose(catalog, params.storage, NULL);
+/* Returns the storage of one of the guest's jobs (g_free), if the backup goes by default to one
+ * that none of them uses; else NULL. */
+static char *find_storage_of_job(const TaskStart *start, const json_t *jobs)
+{
+    if (backup_run_params(start->params).storage)
+        return NULL;
+
+    g_autoptr(json_t) catalog = storage_catalog_read_for_this_node(start->agent);
+    const char *usual = backup_storage_choose(catalog, NULL, NULL);
+    const char *other = NULL;
+    WIRE_EACH (backup_job_item, job, jobs) {
+        other = backup_storage_choose(catalog, backup_all_params(job.params).storage, NULL);
         if (g_strcmp0(other, usual) == 0)
             return NULL;
     }
     return g_strdup(other);
+}
+
+static gboolean is_started_by_job(const TaskStart *start)
+{
+    const char *user = start->request->caller->user;
+    if (!start->agent->schedules || !g_str_has_prefix(user, CALLER_SCHEDULE))
+        return FALSE;
+
+    g_autoptr(json_t) jobs = schedule_table_to_json(start->agent->schedules, "backup.all");
+    return wire_array_find(jobs, "name", user + strlen(CALLER_SCHEDULE)) != NULL;
+}
+
+static gboolean all_jobs_exclude(const json_t *jobs, const char *parameter, const char *word)
+{
+    WIRE_EACH (backup_job_item, job, jobs)
+        if (!wire_array_has(json_object_get(job.params, parameter), word))
+            return FALSE;
+    return json_array_size(jobs) > 0;
+}
+
+/* Returns a new array with the words of an exclusion parameter that leave the backup whole: all
+ * of a job's own, and otherwise those that each of the guest's jobs has too. */
+static json_t *find_usual_exclusions(const TaskStart *start, const json_t *jobs,
+                                     const char *parameter)
+{
+    const gboolean is_of_job = is_started_by_job(start);
+    json_t *usual = json_array();
+    STRINGS_EACH (word, wire_strings_from_json(json_object_get(start->params, parameter)))
+        if (is_of_job || all_jobs_exclude(jobs, parameter, word))
+            wire_array_add(usual, word);
+    return usual;
 }
 
 static gboolean add_backup_task_params(TaskStart *start, GError **error)
@@ -572,13 +618,19 @@ static gboolean add_backup_task_params(TaskStart *start, GError **error)
     g_autoptr(json_t) quota = start->request->caller->role < WIRE_ROLE_OPERATOR
                                   ? resource_pool_read_quota(start->agent->store, pool)
                                   : NULL;
-    g_autofree char *job_storage = find_storage_of_job(start);
+
+    g_autoptr(json_t) jobs = list_jobs_of_guest(start);
+    g_autofree char *job_storage = find_storage_of_job(start, jobs);
+    g_autoptr(json_t) usual_disks = find_usual_exclusions(start, jobs, "exclude_disks");
+    g_autoptr(json_t) usual_paths = find_usual_exclusions(start, jobs, "exclude_paths");
 
     const RunExtras extras = {.document = document,
                               .identity = identity,
                               .pool_identity = pool_identity,
                               .quota = quota,
-                              .job_storage = job_storage};
+                              .job_storage = job_storage,
+                              .usual_disks = wire_strings_from_json(usual_disks),
+                              .usual_paths = wire_strings_from_json(usual_paths)};
     (void)json_object_update_new(start->params, run_extras_json(&extras));
     (void)json_object_update_new(start->params,
                                  backup_claims_read(start->agent, start->object));

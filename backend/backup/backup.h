@@ -23,6 +23,10 @@ FOREIGN_STRUCT(BackupManifest, backup_manifest, MANIFEST_MEMBERS)
     X(STRING, filename) X(INTEGER, size) X(STRING, csum) X(TEXT, crypt_mode, "crypt-mode")
 FOREIGN_STRUCT(ManifestFile, manifest_file, MANIFEST_FILE)
 
+/* The file that marks a partial backup. Unlike a member of "unprotected", it is signed,
+ * and a server's brief list shows it. */
+#define BACKUP_PARTIAL_MARK "partial.blob"
+
 /* The "gantry" member of a manifest. Backups made by other programs lack it. */
 #define BACKUP_INFO(X)                                                                         \
     X(STRING, name)                                                                            \
@@ -43,6 +47,7 @@ FOREIGN_STRUCT(ManifestFile, manifest_file, MANIFEST_FILE)
     X(INTEGER, full)           /* last full read of the guest, in seconds since 1970 */        \
     X(STRINGS, excluded_disks) /* by name: sdb, /srv */                                        \
     X(STRINGS, excluded_paths) /* patterns: pxar/exclude.h */                                  \
+    X(BOOLEAN, whole)          /* the guest's settings and jobs make these exclusions too */   \
     X(JSON, excluded_binds)    /* ExcludedBind: backend/guest/backup/binds.h */                \
     X(JSON, disks)             /* VM only: the backup's file for each disk target */           \
     X(JSON, limits)            /* container's size limits in bytes (root, mp0, ...); 0: none */
@@ -58,6 +63,9 @@ const char *backup_verification_task_upid(const json_t *manifest);
 /* Returns the fingerprint of the signing key; NULL if the manifest names none. */
 const char *backup_signing_key_fingerprint(const json_t *manifest);
 gboolean backup_is_encrypted(const json_t *manifest);
+/* Whether the backup omits more than its guest's settings and its job say. Such a backup
+ * displaces no whole one, is not the guest's last backup, and no recovery picks it unasked. */
+gboolean backup_is_partial(const json_t *manifest);
 /* Returns the size of one file's data in bytes, or the total if file is NULL; -1 if there is no
  * such file. */
 gint64 backup_file_size(const json_t *manifest, const char *file);
@@ -84,7 +92,7 @@ GPtrArray *backup_list_for_guest(BackupStore *store, const BackupSearch *search,
 GPtrArray *backup_list_without_details(BackupStore *store, GError **error);
 /* Whether the backup is known to be damaged. Reads nothing. */
 gboolean backup_is_damaged(const Backup *backup);
-/* Returns "good", "damaged", "unreadable" or "unfinished". */
+/* Returns "good", "partial", "damaged", "unreadable" or "unfinished". */
 const char *backup_get_state_name(const Backup *backup);
 /* For g_ptr_array_sort() on an array of Backup. */
 gint backup_compare_newest_first(gconstpointer a, gconstpointer b);

@@ -126,6 +126,17 @@ gboolean backup_is_encrypted(const json_t *manifest)
     return wire_array_find(backup_manifest(manifest).files, "crypt-mode", "encrypt") != NULL;
 }
 
+gboolean backup_is_partial(const json_t *manifest)
+{
+    if (find_file(manifest, BACKUP_PARTIAL_MARK))
+        return TRUE;
+
+    /* Backups from before 0.6.0 have no mark. Their excluded disks prove nothing, since those
+     * may be the guest's own setting. */
+    const BackupInfo info = backup_info_from_manifest(manifest);
+    return info.excluded_paths.count > 0 && !info.job && !info.whole;
+}
+
 /* ---- listing backups ---- */
 
 Backup *backup_new(const char *group, gint64 time, GBytes *manifest)
@@ -173,7 +184,9 @@ const char *backup_get_state_name(const Backup *backup)
         return "unreadable";
     if (backup_is_damaged(backup))
         return "damaged";
-    return backup->manifest ? "good" : "unfinished";
+    if (!backup->manifest)
+        return "unfinished";
+    return backup_is_partial(backup->manifest) ? "partial" : "good";
 }
 
 static gboolean backup_uses_current_key(const BackupStore *store, const json_t *manifest)

@@ -252,12 +252,14 @@ static gboolean commit_archive(int file, const char *part, const char *path)
 static void write_log_and_notes_files(const RestoreSource *source, const char *path,
                                       const char *lines, const Job *job)
 {
-    const char *notes = backup_notes_from_manifest(backup_source_get_reader(source)->manifest);
+    const json_t *manifest = backup_source_get_reader(source)->manifest;
+    const char *notes = backup_notes_from_manifest(manifest);
+    const char *mark = backup_is_partial(manifest) ? VZDUMP_LOG_PARTIAL : "";
     g_autofree char *log =
         g_strdup_printf("%.*s.log", (int)(strlen(path) - strlen(".vma.zst")), path);
-    g_autofree char *line = g_strdup_printf("INFO: %s Name: %s\n%s",
+    g_autofree char *line = g_strdup_printf("INFO: %s Name: %s\n%s%s",
                                             source->spec->kind == GUEST_KIND_VM ? "VM" : "CT",
-                                            source->spec->name, lines);
+                                            source->spec->name, mark, lines);
     g_autofree char *notes_path = g_strconcat(path, ".notes", NULL);
 
     g_autoptr(GError) failure = NULL;

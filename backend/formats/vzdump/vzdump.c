@@ -117,16 +117,19 @@ static json_t *get_word_after_label(const char *head, const char *label)
     return length ? json_stringn(text, length) : NULL;
 }
 
-/* Reads BackupInfo from the log: the archive has the guest's name too, but needs unpacking. */
-static json_t *read_backup_info_from_log(const BackupStore *store, const char *name)
+/* Leaves `head` empty if the archive has no log. */
+static void read_log_head(const BackupStore *store, const char *name, char head[LOG_HEAD + 1])
 {
-    char head[LOG_HEAD + 1] = "";
     g_autofree char *log = archive_sidecar_file_name(name, ".log");
     g_auto(Descriptor) file = openat(get_dump_directory_fd(store), log,
                                      O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     if (file >= 0)
         (void)io_pread_up_to(file, head, LOG_HEAD, 0);
+}
 
+/* Reads BackupInfo from the log: the archive has the guest's name too, but needs unpacking. */
+static json_t *parse_backup_info(const char *head)
+{
     static const struct {
         const char *member, *label;
     } lines[] = {
@@ -145,6 +148,9 @@ static json_t *read_backup_info_from_log(const BackupStore *store, const char *n
 
 static Backup *read_backup(const BackupStore *store, const Entry *entry)
 {
+    char head[LOG_HEAD + 1] = "";
+    read_log_head(store, entry->name, head);
+
     struct stat status = {0};
     g_autofree char *notes_name = archive_sidecar_file_name(entry->name, ".notes");
     g_autoptr(GString) notes =
@@ -160,7 +166,12 @@ static Backup *read_backup(const BackupStore *store, const Entry *entry)
             json_pack("{s:[{s:s,s:I}],s:{s:o,s:o}}", "files", "filename", entry->name, "size",
                       (json_int_t)status.st_size, "unprotected", "notes",
                       wire_json_string_new(notes ? g_strchomp(notes->str) : NULL), "gantry",
-                      read_backup_info_from_log(store, entry->name));
+                      parse_backup_info(head));
+
+    if (backup->manifest && strstr(head, VZDUMP_LOG_PARTIAL))
+        json_array_append_new(
+            json_object_get(backup->manifest, "files"),
+            json_pack("{s:s,s:i}", "filename", BACKUP_PARTIAL_MARK, "size", 0));
 
     if (backup->manifest && is_marked_damaged(store, entry->name, &status))
         json_object_set_new(json_object_get(backup->manifest, "unprotected"), "verify_state",

@@ -44,6 +44,8 @@ char *vzdump_store_add_archive(BackupStore *store, RestoreSource *source, const 
 #define VZDUMP_LOG_NODE     "INFO: Gantry node: "
 #define VZDUMP_LOG_CLUSTER  "INFO: Gantry cluster: "
 #define VZDUMP_LOG_JOB      "INFO: Gantry job: "
+/* The log line of a partial backup: see backup_is_partial(). */
+#define VZDUMP_LOG_PARTIAL "INFO: Gantry backup: partial\n"
 
 /* For source.c: marks the archive as damaged until its file changes, or removes the mark. */
 gboolean vzdump_store_set_damaged(BackupStore *store, const char *name, gboolean damaged,

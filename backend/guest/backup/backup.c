@@ -6,6 +6,8 @@
 #include "backend/guest/spec/spec.h"
 #include "backend/wire/message.h"
 
+#include <string.h>
+
 char *guest_backup_archive_name(guint index, const char *ending)
 {
     return index ? g_strdup_printf("mp%u%s", index - 1, ending)
@@ -26,17 +28,41 @@ static gboolean can_exclude_disk(const GuestDiskSpec *disk)
     return disk && disk->own && disk->name && !disk->seed && g_strcmp0(disk->path, "/") != 0;
 }
 
+static gboolean is_disk_named(WireStrings names, const GuestDiskSpec *disk)
+{
+    if (wire_strings_contain(names, disk->name))
+        return TRUE;
+    return disk->label && wire_strings_contain(names, disk->label);
+}
+
 static gboolean is_disk_excluded(const GuestBackup *backup, const GuestDiskSpec *disk)
 {
     if (backup->every_disk || !can_exclude_disk(disk))
         return FALSE;
-    if (disk->no_backup || wire_strings_contain(backup->exclude_disks, disk->name))
+    return disk->no_backup || is_disk_named(backup->exclude_disks, disk);
+}
+
+static gboolean omits_only_the_usual(const GuestBackup *backup, const GuestSpec *spec)
+{
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        if (!is_disk_excluded(backup, disk))
+            continue;
+        if (!disk->no_backup && !is_disk_named(backup->usual_disks, disk))
+            return FALSE;
+    }
+    if (spec->kind == GUEST_KIND_VM)
         return TRUE;
-    return disk->label && wire_strings_contain(backup->exclude_disks, disk->label);
+
+    STRINGS_EACH (pattern, backup->exclude_paths)
+        if (*pattern && !wire_strings_contain(backup->usual_paths, pattern))
+            return FALSE;
+    return TRUE;
 }
 
 void guest_backup_decide_exclusions(GuestBackup *backup, const GuestSpec *spec)
 {
+    backup->info.whole = omits_only_the_usual(backup, spec);
+
     size_t own = 0;
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
         own += disk->own && !disk->seed;
@@ -89,10 +115,23 @@ gboolean guest_backup_write_journal(const GuestBackup *backup, json_t *extra, GE
     return job_save_journal(backup->job, journal, error);
 }
 
+static gboolean mark_if_partial(const GuestBackup *backup, GError **error)
+{
+    if (backup->info.whole)
+        return TRUE;
+    return backup_writer_add_blob(backup->writer, BACKUP_PARTIAL_MARK, "partial\n",
+                                  strlen("partial\n"), error);
+}
+
 gboolean guest_backup_finish(GuestBackup *backup, GError **error)
 {
-    if (!chunk_writer_flush(backup->packer, error) || !backup->add_last(backup, error))
+    if (!chunk_writer_flush(backup->packer, error))
         return FALSE;
+    if (!backup->add_last(backup, error))
+        return FALSE;
+    if (!mark_if_partial(backup, error))
+        return FALSE;
+
     backup->info.stored = (gint64)chunk_writer_get_stats(backup->packer).stored;
     job_report_progress(backup->job, 99, "syncing the backup to disk");
     g_autoptr(json_t) unprotected = json_pack(

@@ -51,6 +51,7 @@ typedef struct GuestBackup {
     /* Called before the guest is paused for the point-in-time copy, and after it resumes. */
     gboolean (*on_pause)(const struct GuestBackup *backup, gboolean begins, GError **error);
     WireStrings exclude_disks, exclude_paths; /* excluded from this backup only */
+    WireStrings usual_disks, usual_paths;     /* exclusions that do not make it partial */
     json_t *excluded; /* an array, for guest_backup_decide_exclusions() */
     json_t *binds;    /* an array, for guest_backup_record_binds(); may be NULL */
     gconstpointer user;
@@ -65,7 +66,7 @@ typedef struct GuestBackup {
 } GuestBackup;
 
 /* Decides which disks of the persistent spec are excluded, by their own setting or this run's,
- * and records that in `info`. A driver calls this first. */
+ * and whether the backup is whole. Records both in `info`. A driver calls this first. */
 void guest_backup_decide_exclusions(GuestBackup *backup, const GuestSpec *spec);
 /* Records the guest's bound directories in `info`, since no backup has their files. root: a
  * container's mounted root file system, or NULL. */

@@ -308,7 +308,7 @@ FIELDS(uncovered_guest_fields, FIELD("id", TEXT, "a guest that no job covers", "
 FIELDS(backup_fields, FIELD("id", TEXT, "its identifier", "BACKUP"),
        FIELD("name", TEXT, "the guest's name", "NAME"),
        FIELD("size", INTEGER, "of the guest's data", "SIZE", AS_BYTES),
-       FIELD("state", TEXT, "good, damaged, unreadable or unfinished", "STATE"),
+       FIELD("state", TEXT, "good, partial, damaged, unreadable or unfinished", "STATE"),
        FIELD("checked", STRING, "the result of its last verification", "CHECKED"),
        FIELD("tested", TEXT, "the result of its last boot test", "TESTED"),
        FIELD("protected", BOOLEAN, "it cannot be deleted", "PROTECTED", AS_YES),
