@@ -22,6 +22,7 @@ enum { NAMED_MAX = 5 };
 typedef struct {
     BackupCopyParams params;
     PruneKeep keep;
+    BackupPruneExemptions exemptions; /* borrows from `spared` */
     const json_t *claims;
     BackupCopy copy;   /* source and target backup stores, and the job */
     json_t *spared;    /* jobs that back up directly to the target */
@@ -134,14 +135,13 @@ static void record_unreadable_backups(CopyRun *run, const GPtrArray *source_back
 static void skip_backups_target_would_prune(const CopyRun *run, GPtrArray *missing,
                                             GPtrArray *target_backups)
 {
-    const BackupPruneExemptions spared = {wire_strings_from_json(run->spared), .copies = TRUE};
     g_autoptr(GPtrArray) all = g_ptr_array_copy(missing, NULL, NULL);
     PTR_EACH (Backup, backup, missing) /* mark them as copying will, for the prune plan */
         backup_mark_as_copy(backup->manifest);
     g_ptr_array_extend(all, target_backups, NULL, NULL);
     g_ptr_array_sort(all, backup_compare_newest_first);
 
-    g_autoptr(json_t) rows = backup_prune_plan(all, run->claims, &run->keep, &spared);
+    g_autoptr(json_t) rows = backup_prune_plan(all, run->claims, &run->keep, &run->exemptions);
     WIRE_EACH (pruned_backup_item, row, rows)
         for (guint k = missing->len; (!row.kept || row.surplus) && k-- > 0;)
             if (g_str_equal(((Backup *)missing->pdata[k])->name, row.id))
@@ -218,9 +218,8 @@ static void prune_old_backup_copies(CopyRun *run, const char *group, const Backu
     }
 
     g_autoptr(GError) error = NULL;
-    const BackupPruneExemptions spared = {wire_strings_from_json(run->spared), .copies = TRUE};
     run->deleted += backup_prune_group(run->copy.to, group, sample, run->claims, &run->keep,
-                                       &spared, run->copy.job, &error);
+                                       &run->exemptions, run->copy.job, &error);
     if (error)
         job_warn(run->copy.job, "cannot prune the old backup copies of %s: %s", group,
                  error->message);
@@ -397,6 +396,10 @@ static gboolean run_backup_copy_task(const TaskRequest *request, const Job *job,
         return FALSE;
     if (!find_jobs_writing_to_target(&run, request, error))
         return FALSE;
+
+    run.exemptions = (BackupPruneExemptions){.jobs = wire_strings_from_json(run.spared),
+                                             .copies = TRUE,
+                                             .manual = backup_prune_spares_manual(request)};
 
     if (run.params.guests.count > 0 && !run.params.site) {
         run.cluster = task_call_agent(request, "cluster.guests", json_object(), error);

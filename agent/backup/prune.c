@@ -3,6 +3,7 @@
 #include "agent/backup/foreign.h"
 #include "agent/backup/live/holds.h"
 #include "agent/backup/owner.h"
+#include "agent/backup/tasks.h"
 #include "backend/backup/copy.h"
 #include "backend/backup/name.h"
 #include "backend/base/error.h"
@@ -129,6 +130,19 @@ static gboolean is_third_party_backup(const Backup *backup)
     return backup->manifest && !backup_origin_of(backup).uuid;
 }
 
+gboolean backup_prune_spares_manual(const TaskRequest *request)
+{
+    return backup_task_schedule_name(request) && !backup_all_params(request->params).site;
+}
+
+/* Gantry records a backup's job along with its node. Without either, anybody may have made it.
+ */
+static gboolean is_made_by_hand(const Backup *backup)
+{
+    const BackupInfo info = backup_info_from_manifest(backup->manifest);
+    return info.node && !info.job;
+}
+
 /* An archive without a guest identity may belong to another cluster, or be an export. */
 static gboolean is_prune_exempt(const Backup *backup, const BackupPruneExemptions *exemptions)
 {
@@ -137,9 +151,14 @@ static gboolean is_prune_exempt(const Backup *backup, const BackupPruneExemption
         return TRUE;
     if (g_str_has_prefix(backup->name, "vzdump-") && !backup_origin_of(backup).uuid)
         return TRUE;
-    if (exemptions && is_third_party_backup(backup))
+    if (!exemptions)
+        return FALSE;
+
+    if (is_third_party_backup(backup))
         return !exemptions->copies || !backup_is_marked_as_copy(backup->manifest);
-    return exemptions && job && wire_strings_contain(exemptions->jobs, job);
+    if (is_made_by_hand(backup))
+        return exemptions->manual;
+    return job && wire_strings_contain(exemptions->jobs, job);
 }
 
 /* Takes the backup at `from` and its guest's older ones out of `all`, leaving NULL. They may

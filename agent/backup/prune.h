@@ -16,7 +16,12 @@ char *backup_retention_describe(const BackupAllParams *params);
 typedef struct {
     WireStrings jobs;
     gboolean copies; /* a backup copy job: prunes copies whichever job or program made them */
+    gboolean manual; /* also spares those made by hand, and their copies */
 } BackupPruneExemptions;
+
+/* Returns `manual` for a task of backup.all or backup.copy. A job's run spares them, but one
+ * that a user starts prunes like backup.prune. A site's jobs also prune what handovers left. */
+gboolean backup_prune_spares_manual(const TaskRequest *request);
 
 /* Decides which backups the policy keeps, for each guest separately. `all` is in backup_list()
  * order; exemptions is NULL for a manual prune. Returns a new array of PrunedBackupItem. */

@@ -585,25 +585,36 @@ static gboolean is_started_by_job(const TaskStart *start)
     return wire_array_find(jobs, "name", user + strlen(CALLER_SCHEDULE)) != NULL;
 }
 
-static gboolean all_jobs_exclude(const json_t *jobs, const char *parameter, const char *word)
+/* Removes the words that are not in `kept` from an array. */
+static void keep_only(json_t *words, WireStrings kept)
 {
-    WIRE_EACH (backup_job_item, job, jobs)
-        if (!wire_array_has(json_object_get(job.params, parameter), word))
-            return FALSE;
-    return json_array_size(jobs) > 0;
+    for (size_t i = json_array_size(words); i-- > 0;)
+        if (!wire_strings_contain(kept, json_string_value(json_array_get(words, i))))
+            (void)json_array_remove(words, i);
 }
 
-/* Returns a new array with the words of an exclusion parameter that leave the backup whole: all
- * of a job's own, and otherwise those that each of the guest's jobs has too. */
-static json_t *find_usual_exclusions(const TaskStart *start, const json_t *jobs,
-                                     const char *parameter)
+/* Fills two arrays with the exclusions that leave the backup whole: all of a job's own, and
+ * otherwise those that each of the guest's jobs has too. */
+static void find_usual_exclusions(const TaskStart *start, const json_t *jobs, json_t *disks,
+                                  json_t *paths)
 {
     const gboolean is_of_job = is_started_by_job(start);
-    json_t *usual = json_array();
-    STRINGS_EACH (word, wire_strings_from_json(json_object_get(start->params, parameter)))
-        if (is_of_job || all_jobs_exclude(jobs, parameter, word))
-            wire_array_add(usual, word);
-    return usual;
+    if (!is_of_job && json_array_size(jobs) == 0)
+        return;
+
+    const BackupRunParams params = backup_run_params(start->params);
+    STRINGS_EACH (disk, params.exclude_disks)
+        wire_array_add(disks, disk);
+    STRINGS_EACH (pattern, params.exclude_paths)
+        wire_array_add(paths, pattern);
+    if (is_of_job)
+        return;
+
+    WIRE_EACH (backup_job_item, job, jobs) {
+        const BackupAllParams usual = backup_all_params(job.params);
+        keep_only(disks, usual.exclude_disks);
+        keep_only(paths, usual.exclude_paths);
+    }
 }
 
 static gboolean add_backup_task_params(TaskStart *start, GError **error)
@@ -621,8 +632,8 @@ static gboolean add_backup_task_params(TaskStart *start, GError **error)
 
     g_autoptr(json_t) jobs = list_jobs_of_guest(start);
     g_autofree char *job_storage = find_storage_of_job(start, jobs);
-    g_autoptr(json_t) usual_disks = find_usual_exclusions(start, jobs, "exclude_disks");
-    g_autoptr(json_t) usual_paths = find_usual_exclusions(start, jobs, "exclude_paths");
+    g_autoptr(json_t) usual_disks = json_array(), usual_paths = json_array();
+    find_usual_exclusions(start, jobs, usual_disks, usual_paths);
 
     const RunExtras extras = {.document = document,
                               .identity = identity,

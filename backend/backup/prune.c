@@ -72,39 +72,50 @@ void prune_select_kept_times(const PruneKeep *keep, const GArray *times, const c
         keep_one_per_period(formats[i], names[i], numbers[i], times, reason);
 }
 
-/* indexes: the positions (guint) in `backups` of those that count towards retention rules. */
-static void apply_keep_rules(const PruneKeep *keep, const GPtrArray *backups,
-                             const GArray *indexes, const char **reason)
+/* What keeps a backup from displacing one that is free of it. */
+typedef enum { FLAW_PARTIAL = 1, FLAW_FAILED_TEST = 2 } Flaws;
+
+static Flaws find_flaws(const Backup *backup)
 {
+    return (backup_is_partial(backup->manifest) ? FLAW_PARTIAL : 0) |
+           (has_failed_boot_test(backup) ? FLAW_FAILED_TEST : 0);
+}
+
+/* Decides on the backups with exactly these flaws, among those that have no others. counted:
+ * the positions (guint) in `backups` of those that count towards retention rules. */
+static void apply_keep_rules(const PruneKeep *keep, const GPtrArray *backups,
+                             const GArray *counted, Flaws flaws, const char **reason)
+{
+    g_autoptr(GArray) rivals = g_array_new(FALSE, FALSE, sizeof(guint));
     g_autoptr(GArray) times = g_array_new(FALSE, FALSE, sizeof(gint64));
-    ARRAY_EACH (const guint, i, indexes) {
+    ARRAY_EACH (const guint, i, counted) {
         const Backup *backup = backups->pdata[*i];
+        if (find_flaws(backup) & ~flaws)
+            continue;
+
+        g_array_append_vals(rivals, i, 1);
         g_array_append_val(times, backup->time);
     }
 
     g_autofree const char **found = g_new0(const char *, times->len + 1);
     prune_select_kept_times(keep, times, found);
-    ARRAY_EACH (const guint, i, indexes)
-        reason[*i] = found[EACH_INDEX(i)];
+    ARRAY_EACH (const guint, i, rivals)
+        if (find_flaws(backups->pdata[*i]) == flaws)
+            reason[*i] = found[EACH_INDEX(i)];
 }
 
 void prune_select_kept(const PruneKeep *keep, const GPtrArray *backups, const char **reason)
 {
     g_autoptr(GArray) counted = g_array_new(FALSE, FALSE, sizeof(guint));
-    g_autoptr(GArray) sound = g_array_new(FALSE, FALSE, sizeof(guint));
     for (guint i = 0; i < backups->len; i++) {
         const Backup *backup = backups->pdata[i];
         const gboolean useless =
             backup->abandoned && !backup->is_protected && !prune_keeps_all(keep);
         reason[i] = useless ? NULL : find_prune_exemption_reason(backup);
-        if (useless || reason[i])
-            continue;
-
-        g_array_append_val(counted, i);
-        if (!has_failed_boot_test(backup))
-            g_array_append_val(sound, i);
+        if (!useless && !reason[i])
+            g_array_append_val(counted, i);
     }
 
-    apply_keep_rules(keep, backups, counted, reason);
-    apply_keep_rules(keep, backups, sound, reason);
+    for (Flaws flaws = 0; flaws <= (FLAW_PARTIAL | FLAW_FAILED_TEST); flaws++)
+        apply_keep_rules(keep, backups, counted, flaws, reason);
 }

@@ -79,12 +79,18 @@ static json_t *read_current_claims(const BackupBatch *batch, const char *id, GEr
     return claims;
 }
 
+static BackupPruneExemptions get_exemptions(const BackupBatch *batch)
+{
+    return (BackupPruneExemptions){.jobs = wire_strings_from_json(batch->members.other_jobs),
+                                   .manual = backup_prune_spares_manual(batch->request)};
+}
+
 /* Prunes the guest's old backups; called only once a new one exists. */
 static void prune_old_backups(const BatchGuest *backup, gpointer user)
 {
     BackupBatch *batch = user;
     const PruneKeep keep = backup_retention_from_params(&batch->params);
-    const BackupPruneExemptions spared = {wire_strings_from_json(batch->members.other_jobs)};
+    const BackupPruneExemptions spared = get_exemptions(batch);
     g_autoptr(GError) failure = NULL;
     if (prune_keeps_all(&keep))
         return;
@@ -142,8 +148,7 @@ static void review_predecessors(BackupBatch *batch)
         if (backup->state == BATCH_DONE)
             wire_array_add(names, backup->name);
 
-    const BackupPruneExemptions spared = {
-        .jobs = wire_strings_from_json(batch->members.other_jobs)};
+    const BackupPruneExemptions spared = get_exemptions(batch);
     batch->deleted += backup_predecessors_review(batch->request, wire_strings_from_json(names),
                                                  &spared, batch->job);
 }
