@@ -1,14 +1,17 @@
 /* The task backup.restore_all: restores each guest that has backups in a storage but is missing
  * from the cluster, from its newest good backup, in its own backup.restore task. One failure
  * does not stop the others, and a second run restores the remaining guests. A warning names
- * each guest that it leaves out, unless the caller has. */
+ * each guest that it leaves out, unless the caller has. If a guest's newest backup is partial,
+ * the caller must choose between it and the newest whole one. */
 #include "agent/backup/owner.h"
 #include "agent/backup/selection.h"
 #include "agent/backup/tasks.h"
 #include "agent/task/agent_call.h"
 #include "backend/base/error.h"
+#include "backend/base/text.h"
 #include "backend/guest/driver.h"
 #include "backend/wire/params/results.h"
+#include "backend/wire/recovery_plan.h"
 #include "backend/wire/task.h"
 
 #include <string.h>
@@ -16,9 +19,20 @@
 /* A backup to restore, borrowed from the reply of backup.list. */
 typedef struct {
     BackupItem backup;
-    const char *id;  /* the backed-up guest's ID */
-    gboolean yields; /* to the backups of a preferred cluster, even to older ones */
+    const char *id;   /* the backed-up guest's ID */
+    gboolean yields;  /* to the backups of a preferred cluster, even to older ones */
+    BackupItem whole; /* if `backup` is partial: the same guest's newest whole one, if any */
 } SelectedBackup;
+
+static gboolean is_intact(const BackupItem *backup)
+{
+    return text_is_any(backup->state, "good", "partial");
+}
+
+static gboolean is_partial(const BackupItem *backup)
+{
+    return g_str_equal(backup->state, "partial");
+}
 
 static gint compare_best_first(gconstpointer a, gconstpointer b)
 {
@@ -134,7 +148,7 @@ static void warn_of_omitted_guests(const GArray *candidates, const GArray *chose
 
     ARRAY_EACH (const SelectedBackup, candidate, candidates) {
         const BackupItem *backup = &candidate->backup;
-        if (backup->current_name || !g_str_equal(backup->state, "good"))
+        if (backup->current_name || !is_intact(backup))
             continue;
         if (!add_if_new_guest(known, candidate))
             continue;
@@ -144,6 +158,22 @@ static void warn_of_omitted_guests(const GArray *candidates, const GArray *chose
                  "restore %s separately if you need it, or choose with --cluster",
                  candidate->id, backup->name, WIRE_OR(*backup, cluster, "unknown"), backup->id);
     }
+}
+
+static BackupItem find_whole_backup(const BackupRestoreAllParams *params,
+                                    const GArray *candidates, const BackupItem *partial)
+{
+    ARRAY_EACH (const SelectedBackup, candidate, candidates) {
+        const BackupItem *backup = &candidate->backup;
+        if (!g_str_equal(backup->state, "good") || backup->problem)
+            continue;
+        if (params->cluster && g_strcmp0(params->cluster, backup->cluster) != 0)
+            continue;
+
+        if (g_str_equal(backup->guest, partial->guest) && is_same_guest(backup, partial))
+            return *backup;
+    }
+    return (BackupItem){0};
 }
 
 /* Returns an array of SelectedBackup, best first: if two guests had the same number or name in
@@ -160,7 +190,7 @@ static GArray *select_backups(const BackupRestoreAllParams *params, const json_t
         if (g_hash_table_contains(seen, candidate->id))
             continue;
 
-        if (!g_str_equal(backup->state, "good") || backup->problem) {
+        if (!is_intact(backup) || backup->problem) {
             job_warn(job, "skipped %s: %s", backup->id,
                      WIRE_OR(*backup, problem, "it is damaged"));
             continue;
@@ -168,15 +198,16 @@ static GArray *select_backups(const BackupRestoreAllParams *params, const json_t
         if (params->cluster && g_strcmp0(params->cluster, backup->cluster) != 0)
             continue;
 
-        if (g_str_equal(backup->tested, "failed"))
-            job_warn(job, "%s has failed its boot test: the guest may need an older backup",
-                     backup->id);
         if (candidate->yields)
             job_warn(job, "%s is a backup of another cluster (%s)", backup->id,
                      backup->cluster);
 
+        SelectedBackup selected = *candidate;
+        if (is_partial(backup))
+            selected.whole = find_whole_backup(params, candidates, backup);
+
         g_hash_table_add(seen, (gpointer)(gintptr)candidate->id);
-        g_array_append_vals(chosen, candidate, 1);
+        g_array_append_val(chosen, selected);
     }
 
     warn_of_omitted_guests(candidates, chosen, job);
@@ -223,11 +254,28 @@ static gboolean report_if_guest_already_exists(const SelectedBackup *selected,
     return FALSE;
 }
 
-static gboolean restore_guest(const TaskRequest *request, const BackupRestoreAllParams *all,
-                              const SelectedBackup *selected, const Job *job, GError **error)
+static const BackupItem *choose_backup(const BackupRestoreAllParams *params,
+                                       const SelectedBackup *selected, GError **error)
 {
-    const BackupRestoreParams params = {.backup = selected->backup.id,
-                                        .storage = selected->backup.storage,
+    if (!is_partial(&selected->backup) || g_strcmp0(params->partial, "use") == 0)
+        return &selected->backup;
+    if (selected->whole.id && g_strcmp0(params->partial, "skip") == 0)
+        return &selected->whole;
+
+    g_autofree char *choice =
+        recovery_describe_partial_choice(selected->backup.id, selected->whole.id);
+    return wire_fail_field_null(error, WIRE_ERROR_STATE, "partial", "%s", choice);
+}
+
+static gboolean restore_guest(const TaskRequest *request, const BackupRestoreAllParams *all,
+                              const BackupItem *backup, const Job *job, GError **error)
+{
+    if (g_str_equal(backup->tested, "failed"))
+        job_warn(job, "%s has failed its boot test: the guest may need an older backup",
+                 backup->id);
+
+    const BackupRestoreParams params = {.backup = backup->id,
+                                        .storage = backup->storage,
                                         .to = all->to,
                                         .trust = all->trust,
                                         .bandwidth = all->bandwidth};
@@ -239,7 +287,8 @@ static gboolean restore_guest(const TaskRequest *request, const BackupRestoreAll
     g_auto(TaskWatch) watch = task_watch_new(request, task_reply(reply).task);
     watch.owned = TRUE;
     gboolean done = task_await(&watch, 0, job, error);
-    task_forward_warnings(&watch, job, WIRE_OR(selected->backup, name, selected->id));
+    task_forward_warnings(&watch, job,
+                          WIRE_OR(*backup, name, backup_group_guest_id(backup->guest)));
     return done;
 }
 
@@ -281,15 +330,21 @@ gboolean backup_restore_all_run(const TaskRequest *request, const Job *job, json
                                            cluster_guests_result(cluster).guests, job))
             continue;
 
-        job_report_progress(job, 100.0 * i / chosen->len, label);
-        job_log(job, "restoring %s from %s", label, selected->backup.id);
-        if (!restore_guest(request, &params, selected, job, &failure)) {
+        const BackupItem *backup = choose_backup(&params, selected, &failure);
+        if (!backup) {
             g_string_append_printf(failures, "; %s: %s", label, failure->message);
             continue;
         }
 
-        wire_array_add_printf(remarks, "%s is restored from %s", label, selected->backup.id);
-        advise_adoption(&selected->backup, advised, job);
+        job_report_progress(job, 100.0 * i / chosen->len, label);
+        job_log(job, "restoring %s from %s", label, backup->id);
+        if (!restore_guest(request, &params, backup, job, &failure)) {
+            g_string_append_printf(failures, "; %s: %s", label, failure->message);
+            continue;
+        }
+
+        wire_array_add_printf(remarks, "%s is restored from %s", label, backup->id);
+        advise_adoption(backup, advised, job);
     }
 
     if (!job_may_continue(job, error))

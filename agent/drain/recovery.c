@@ -76,14 +76,19 @@ static gboolean is_usable_backup(BackupItem backup, const RecoveryRow *row)
 
     const char *name = wire_get_string(backup.json, "current_name", backup.name);
     return g_str_has_suffix(backup.guest, row->guest) && g_str_equal(name, row->name) &&
-           g_str_equal(backup.state, "good") && !backup.problem;
+           text_is_any(backup.state, "good", "partial") && !backup.problem;
+}
+
+static gboolean is_partial(const BackupItem *backup)
+{
+    return g_strcmp0(backup->state, "partial") == 0;
 }
 
 /* Returns the guest's newest backup, as listed by the node with the most free memory. Returns
  * an empty item if some node can access the guest's disks: the user should then remove that
  * node's obstacle instead of restoring. */
 static BackupItem find_backup(const RecoveryFacts *facts, const DrainGuest *guest,
-                              const RecoveryRow *row)
+                              const RecoveryRow *row, gboolean only_whole)
 {
     BackupItem best = {0};
     gint64 most_free = 0;
@@ -97,6 +102,9 @@ static BackupItem find_backup(const RecoveryFacts *facts, const DrainGuest *gues
 
         const json_t *backups = list_backups(facts, member.name);
         WIRE_EACH (backup_item, backup, backups) {
+            if (only_whole && is_partial(&backup))
+                continue;
+
             gint64 newer = backup.time - best.time;
             if (is_usable_backup(backup, row) &&
                 (newer > 0 || (newer == 0 && option.free > most_free))) {
@@ -108,16 +116,48 @@ static BackupItem find_backup(const RecoveryFacts *facts, const DrainGuest *gues
     return best;
 }
 
-static void plan_restore(const RecoveryFacts *facts, const DrainGuest *guest, const char *copy,
-                         RecoveryRow *row)
+/* A replica that exceeds its --max-loss is still better than an older backup. */
+static gboolean has_newer_replica(const RecoveryFacts *facts, const DrainGuest *guest,
+                                  const BackupItem *backup)
 {
-    const BackupItem backup = find_backup(facts, guest, row);
+    const gint64 replica = replica_data_loss_seconds(facts, guest->id, NULL);
+    return replica >= 0 && replica < facts->lost_at - backup->time;
+}
+
+/* Returns the backup to restore, or an empty item. Sets *obstacle (g_free) if the user has yet
+ * to decide on a partial one. */
+static BackupItem choose_backup(const RecoveryFacts *facts, const DrainGuest *guest,
+                                RecoveryRow *row, char **obstacle)
+{
+    const BackupItem newest = find_backup(facts, guest, row, FALSE);
+    if (!newest.json || has_newer_replica(facts, guest, &newest))
+        return (BackupItem){0};
+
+    const char *choice = guest_recover_params(facts->drain->request->params).partial;
+    row->partial = is_partial(&newest);
+    if (!row->partial || g_strcmp0(choice, "use") == 0)
+        return newest;
+
+    const BackupItem whole = find_backup(facts, guest, row, TRUE);
+    if (!choice || !whole.json) {
+        *obstacle = recovery_describe_partial_choice(newest.id, whole.id);
+        return (BackupItem){0};
+    }
+    return has_newer_replica(facts, guest, &whole) ? (BackupItem){0} : whole;
+}
+
+static void plan_restore(const RecoveryFacts *facts, const DrainGuest *guest, const char *copy,
+                         RecoveryRow *row, char **obstacle)
+{
     const json_t *restored = wire_array_find(facts->guests, "name", copy);
-    gint64 loss = MAX(facts->lost_at - backup.time, 0);
-    gint64 replica = replica_data_loss_seconds(facts, guest->id, NULL);
-    /* A replica that exceeds its --max-loss is still better than an older backup. */
-    if (!backup.json || (replica >= 0 && replica < loss))
+    const BackupItem backup = choose_backup(facts, guest, row, obstacle);
+    if (*obstacle && !restored) {
+        row->reason = *obstacle;
         return;
+    }
+    if (!backup.json && !*obstacle)
+        return;
+
     row->copy = copy;
     row->way = restored ? "restored" : "backup";
     row->node = restored ? cluster_guest_item(restored).node : backup.node;
@@ -136,7 +176,7 @@ static void plan_restore(const RecoveryFacts *facts, const DrainGuest *guest, co
 
     row->backup = backup.id;
     row->storage = backup.storage;
-    row->loss = loss;
+    row->loss = MAX(facts->lost_at - backup.time, 0);
     row->given.loss = true;
 }
 
@@ -182,6 +222,7 @@ static json_t *plan_guest_recovery(const RecoveryFacts *facts, const DrainGuest 
                        .node = guest->to,
                        .reason = guest->error ? guest->error : guest->reason};
     g_autofree char *copy = g_strconcat(row.name, RECOVERY_COPY_SUFFIX, NULL);
+    g_autofree char *obstacle = NULL;
     if (guest->state == DRAIN_WAITS) {
         gboolean replicated = has_replica_on(facts, guest->id, guest->to);
         gint64 loss = replicated ? replica_data_loss_seconds(facts, guest->id, guest->to) : 0;
@@ -191,7 +232,7 @@ static json_t *plan_guest_recovery(const RecoveryFacts *facts, const DrainGuest 
     } else if (wire_array_find(facts->ha.guests, "id", guest->id)) {
         row.way = "ha";
     } else {
-        plan_restore(facts, guest, copy, &row);
+        plan_restore(facts, guest, copy, &row, &obstacle);
     }
 
     /* Only on request, since it takes a task for each guest. */
@@ -394,6 +435,8 @@ gboolean drain_restore_lost_node_guests(Drain *drain, GError **error)
         if (recovery_guest_strategy_equals(&row, "restored"))
             text_set_printf(&guest->error, "the guest's copy %s already exists on %s", row.copy,
                             row.node);
+        if (row.partial && recovery_guest_strategy_equals(&row, "none"))
+            text_replace_with_copy(&guest->error, row.reason);
         if (recovery_guest_strategy_equals(&row, "backup"))
             restore_guest(drain, guest, &row);
         else if (guest->state == DRAIN_FAILED && !guest->tried)

@@ -84,6 +84,7 @@ static void check_backup_age(DoctorCheckup *checkup)
 {
     g_autoptr(json_t) newest = newest_backup_times(checkup, "good");
     g_autoptr(json_t) damaged = newest_backup_times(checkup, "damaged");
+    g_autoptr(json_t) partial = newest_backup_times(checkup, "partial");
     gint64 allowed = max_acceptable_backup_age(checkup);
     WIRE_EACH (guest_item, guest, doctor_get_collected_data(checkup, "guests", NULL)) {
         g_autofree char *key =
@@ -97,6 +98,8 @@ static void check_backup_age(DoctorCheckup *checkup)
         if (time)
             what = g_strdup_printf("was last backed up %d days ago",
                                    (int)((checkup->now - time) / DAY));
+        else if (json_object_get(partial, key))
+            what = g_strdup_printf("has no whole backup in the storages of %s", checkup->node);
         else if (json_object_get(damaged, key))
             what = g_strdup_printf("has only damaged backups in the storages of %s",
                                    checkup->node);

@@ -35,6 +35,17 @@ char *recovery_describe_strategy(const RecoveryRow *row)
     return g_strdup(row->reason ? row->reason : "it cannot be recovered");
 }
 
+char *recovery_describe_partial_choice(const char *partial, const char *whole)
+{
+    if (!whole)
+        return g_strdup_printf("its newest backup, %s, is partial, and it has no whole one: to "
+                               "restore what there is, add --partial use",
+                               partial);
+    return g_strdup_printf("its newest backup, %s, is partial: add --partial skip to restore "
+                           "the older, whole %s, or --partial use",
+                           partial, whole);
+}
+
 char *recovery_describe_data_loss(const RecoveryRow *row)
 {
     int loss = (int)CLAMP(row->loss, 0, G_MAXINT);

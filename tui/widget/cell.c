@@ -64,7 +64,8 @@ static Glyph glyph_of_state(const char *word, Role *role)
         {"|running|up|member|protected|on|good|done|stored|in|ok|ready|passed|recovered|",
          GLYPH_RUNNING, ROLE_RUNNING},
         {"|failed|failing|error|damaged|lost|down|refused|blocked|", GLYPH_FAILED, ROLE_ERROR},
-        {"|warning|unprotected|unfinished|unused|silent|", GLYPH_ATTENTION, ROLE_WARNING},
+        {"|warning|unprotected|unfinished|partial|unused|silent|", GLYPH_ATTENTION,
+         ROLE_WARNING},
         {"|recovering|starting|leaving|arriving|", GLYPH_MOVING, ROLE_WARNING},
         {"|unknown|", GLYPH_UNKNOWN, ROLE_DIM},
     };

@@ -18,6 +18,7 @@ enum { WRITER_LIFETIME = 8 * 86400 };
     X(TEXT, group)                                                                             \
     X(INTEGER, time)                                                                           \
     X(BOOLEAN, damaged)                                                                        \
+    X(BOOLEAN, partial)                                                                        \
     X(BOOLEAN, unreadable)                                                                     \
     X(BOOLEAN, anonymous) X(STRING, cluster) X(STRING, node) X(STRING, identity) X(STRING, uuid)
 WIRE_STRUCT(SurveyedBackup, surveyed_backup, SURVEYED_BACKUP)
@@ -47,16 +48,18 @@ static json_t *describe_backup(const Backup *backup, gconstpointer order)
 
     const BackupOrigin origin = backup_origin_of(backup);
     const gboolean unreadable = g_str_equal(backup_get_state_name(backup), "unreadable");
-    return surveyed_backup_json(&(SurveyedBackup){.id = backup->name,
-                                                  .group = backup->group,
-                                                  .time = backup->time,
-                                                  .damaged = backup_is_damaged(backup),
-                                                  .unreadable = unreadable,
-                                                  .anonymous = backup->manifest && !origin.uuid,
-                                                  .cluster = origin.cluster,
-                                                  .node = origin.node,
-                                                  .identity = origin.identity,
-                                                  .uuid = origin.uuid});
+    return surveyed_backup_json(
+        &(SurveyedBackup){.id = backup->name,
+                          .group = backup->group,
+                          .time = backup->time,
+                          .damaged = backup_is_damaged(backup),
+                          .partial = backup_is_partial(backup->manifest),
+                          .unreadable = unreadable,
+                          .anonymous = backup->manifest && !origin.uuid,
+                          .cluster = origin.cluster,
+                          .node = origin.node,
+                          .identity = origin.identity,
+                          .uuid = origin.uuid});
 }
 
 /* The counts of a BackupSurvey, which include the backups of deleted guests. They are atomic.
@@ -104,7 +107,8 @@ static gboolean read_origins(const SurveyOrder *order, WireStrings guests, json_
         return FALSE;
 
     WIRE_EACH (surveyed_backup, row, rows) {
-        const SurveyedBackup origin = {.cluster = row.cluster,
+        const SurveyedBackup origin = {.partial = row.partial,
+                                       .cluster = row.cluster,
                                        .node = row.node,
                                        .identity = row.identity,
                                        .uuid = row.uuid};
@@ -247,6 +251,8 @@ gpointer backup_survey_storage(gpointer data, GError **error)
     g_autoptr(json_t) bad_days = json_object();
     WIRE_EACH (surveyed_backup, row, rows) {
         if (has_unknown_origin(&order, origins, &row) || !is_of_present_guest(&order, &row))
+            continue;
+        if (row.partial)
             continue;
 
         const NewestBackup backup = {.guest = backup_group_guest_id(row.group),

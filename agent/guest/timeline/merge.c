@@ -72,7 +72,8 @@ static void link_snapshot(const GuestHistoryItem *entry, const json_t *snapshots
 static void link_backup(const GuestHistoryItem *entry, const json_t *backups)
 {
     WIRE_EACH (backup_item, backup, backups) {
-        if (!g_str_equal(backup.id, entry->backup) || !g_str_equal(backup.state, "good"))
+        if (!g_str_equal(backup.id, entry->backup) ||
+            !text_is_any(backup.state, "good", "partial"))
             continue;
         json_object_set_new(
             entry->json, "undo",

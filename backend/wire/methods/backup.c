@@ -225,6 +225,9 @@ static const WireParameter restore_all_parameters[] = {
     STORAGE,
     NAMESPACE,
     CLUSTER,
+    {"partial", WIRE_TYPE_STRING, false, .choices = "skip|use", .label = "Partial backups",
+     .help = "if a guest's newest backup is partial: skip to its newest whole one, or use "
+             "it" BY_DEFAULT("that guest is not restored")},
     END_OF_PARAMETERS};
 
 static const WireParameter restore_settings_parameters[] = {

@@ -102,6 +102,9 @@ static const WireParameter recover_parameters[] = {
     {"replace", WIRE_TYPE_BOOLEAN, false, .since = "0.4.0",
      .help = "with --restore: the restored guest takes the original's name, number, jobs and "
              "rules; the original keeps its volumes, as NAME-original"},
+    {"partial", WIRE_TYPE_STRING, false, .choices = "skip|use", .label = "Partial backups",
+     .help = "if a guest's newest backup is partial: skip to its newest whole one, or use "
+             "it" BY_DEFAULT("that guest is not restored")},
     END_OF_PARAMETERS};
 
 static const WireParameter look_parameters[] = {

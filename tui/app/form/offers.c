@@ -648,15 +648,19 @@ static void load_image_choices(PendingAction *pending, const WireParameter *row,
     }
 }
 
-/* Sorts this cluster's newest good backup first, on any storage; it becomes the form's default.
- */
+static bool is_intact(const BackupItem *backup)
+{
+    return text_is_any(backup->state, "good", "partial");
+}
+
+/* Sorts this cluster's newest intact backup first, on any storage. */
 static gint compare_backups(gconstpointer a, gconstpointer b)
 {
     const BackupItem x = backup_item(*(json_t *const *)a), y = backup_item(*(json_t *const *)b);
     if (x.other_cluster != y.other_cluster)
         return x.other_cluster - y.other_cluster;
 
-    const int better = g_str_equal(y.state, "good") - g_str_equal(x.state, "good");
+    const int better = is_intact(&y) - is_intact(&x);
     return better ? better : (x.time < y.time) - (x.time > y.time);
 }
 
@@ -666,6 +670,11 @@ static void load_backups(PendingAction *pending, const WireParameter *row, const
     JSON_EACH (one, backup_list_result(result).backups)
         g_ptr_array_add(backups, one);
     g_ptr_array_sort(backups, compare_backups);
+
+    /* The first choice is the form's default, and an empty one leaves it to the user. */
+    if (backups->len > 0 && g_str_equal(backup_item(backups->pdata[0]).state, "partial"))
+        (void)add_choice(pending, row->name, "", "(choose)", g_strdup("the newest is partial"));
+
     PTR_EACH (const json_t, one, backups) {
         const BackupItem backup = backup_item(one);
         if (g_str_equal(backup.state, "unfinished"))

@@ -78,12 +78,15 @@ static void print_recovery_plan(const CommandContext *cmd, const json_t *rows)
     if (restores)
         restore = params.replace ? " --restore --replace" : " --restore";
 
+    g_autofree char *partial =
+        params.partial ? g_strconcat(" --partial ", params.partial, NULL) : g_strdup("");
+
     if (json_array_size(rows) == 0)
         command_print_line(cmd, "%s has no guests", node);
     else if (possible)
         command_print_line(
-            cmd, "Make sure that %s is off, then run: gantry guest recover %s%s%s%s", node,
-            node, restore, selection ? " --guests " : "", selection ? selection : "");
+            cmd, "Make sure that %s is off, then run: gantry guest recover %s%s%s%s%s", node,
+            node, restore, partial, selection ? " --guests " : "", selection ? selection : "");
 }
 
 static gboolean plan_recovery(const CommandContext *cmd, GError **error)

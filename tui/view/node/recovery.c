@@ -32,9 +32,10 @@ typedef struct {
     json_t *choices; /* guest id -> whether the user has ticked it */
     Table *table;
     ClusterCall *ask;
-    guint planner; /* the node that makes the plan */
-    gint64 due;    /* monotonic time at which to request the next recovery plan */
-    char *trouble; /* why there is no recovery plan, or the plan's warning */
+    guint planner;       /* the node that makes the plan */
+    gint64 due;          /* monotonic time at which to request the next recovery plan */
+    char *trouble;       /* why there is no recovery plan, or the plan's warning */
+    const char *partial; /* that parameter of guest.recover; static, or NULL */
     bool planned;
     bool as_copies;   /* restored guests do not replace their originals */
     bool unsupported; /* the queried agent can recover guests, but is too old to plan it */
@@ -186,8 +187,10 @@ static void recovery_view_tick(gpointer data)
         return;
     }
 
-    const GuestRecoverParams params = {
-        .node = node->name, .plan = true, .replace = !self->as_copies};
+    const GuestRecoverParams params = {.node = node->name,
+                                       .plan = true,
+                                       .replace = !self->as_copies,
+                                       .partial = self->partial};
     self->due = G_MAXINT64;
     self->planner = member->base.node;
     self->ask = cluster_call(console_current_cluster(self->console), self->planner,
@@ -437,6 +440,8 @@ static json_t *build_params_to_recover_guests(const Recovery *self, GString *tex
             wire_set_boolean(params, "restore", TRUE);
         if (recovery_replaces_original(&row))
             wire_set_boolean(params, "replace", TRUE);
+        if (row.partial)
+            wire_set_nonempty_string(params, "partial", self->partial);
         if (text)
             g_string_append_printf(text, "%s %s. ", row.name, loss);
     }
@@ -461,6 +466,27 @@ static void toggle_replacement(Recovery *self)
 {
     cluster_call_cancel(&self->ask);
     self->as_copies = !self->as_copies;
+    self->planned = false;
+    self->due = 0;
+}
+
+static bool has_partial_backups(const Recovery *self)
+{
+    WIRE_EACH (recovery_row, row, self->rows)
+        if (row.partial)
+            return true;
+    return false;
+}
+
+static bool skips_partial_backups(const Recovery *self)
+{
+    return g_strcmp0(self->partial, "skip") == 0;
+}
+
+static void toggle_partial_backups(Recovery *self)
+{
+    cluster_call_cancel(&self->ask);
+    self->partial = skips_partial_backups(self) ? "use" : "skip";
     self->planned = false;
     self->due = 0;
 }
@@ -498,6 +524,8 @@ static bool recovery_handle_key(gpointer data, Key key)
         wire_set_boolean(self->choices, row.guest, !is_selected_for_recovery(self, &row));
     else if (key == 'r')
         toggle_replacement(self);
+    else if (key == 'p' && has_partial_backups(self))
+        toggle_partial_backups(self);
     else if (key == 'R')
         plan_again(self);
     else if (key == 'w' && node)
@@ -523,10 +551,13 @@ static const char *const *recovery_view_get_key_hints(gpointer data)
     size_t count = json_array_size(json_object_get(params, "guests"));
     g_snprintf(self->enter, sizeof self->enter, "recover %zu guest%s", count,
                count == 1 ? "" : "s");
+    const char *partial = skips_partial_backups(self) ? "use partial" : "skip partial";
     return dialog_drop_empty_key_hints(
-        self->keys, (const char *[]){count || self->unsupported ? "Enter" : "",
-                                     count ? self->enter : "recover all", "Space", "tick", "w",
-                                     "why", "R", "replan", "Tab", "the node", NULL});
+        self->keys,
+        (const char *[]){count || self->unsupported ? "Enter" : "",
+                         count ? self->enter : "recover all",
+                         has_partial_backups(self) ? "p" : "", partial, "Space", "tick", "w",
+                         "why", "R", "replan", "Tab", "the node", NULL});
 }
 
 static char *build_recover_command_line(gpointer data)
