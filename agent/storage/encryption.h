@@ -1,16 +1,21 @@
 /* storage/encryption - the cluster's backup encryption keys, and the key of each storage.
  *
  *    encryption/key/HEX        {"name", "fingerprint", "created",
- *                               "parameters": {"key": SEALED}}
+ *                               "parameters": {"key": SEALED}, "former_storages": [NAME]}
  *    encryption/storage/NAME   {"key": FINGERPRINT}
  *
  * HEX is the fingerprint without colons. SEALED is the key file (backend/backup/key.h) without
  * a passphrase, stored and distributed like a storage password (secrets.h). Both documents are
  * separate from the storage's own, so removing a storage loses no key, adding it again keeps it
- * encrypted, and a copied backup is read with the same key on any storage. agent/backup/keys.c
- * writes them. */
+ * encrypted, and a copied backup is read with the same key on any storage. agent/backup/key/
+ * writes them.
+ *
+ * The package's postrm cannot read the store, so STATE/backup-keys has a copy of each key's
+ * document, which a purge moves to /etc/gantry. Only a node's SECRET_KEY_PATH opens it. The
+ * directory exists, even without keys, once it has been brought up to date. */
 #pragma once
 
+#include "agent/agent.h"
 #include "backend/backup/key.h"
 #include "backend/storage/secret.h"
 #include "backend/store/store.h"
@@ -22,8 +27,10 @@
 /* Key in each storage of storage_catalog_build(): the result of encryption_describe(). */
 #define ENCRYPTION_MEMBER "encryption"
 
+/* former_storages: those that have stopped encrypting with it. */
 #define ENCRYPTION_KEY(X)                                                                      \
-    X(STRING, name) X(STRING, fingerprint) X(INTEGER, created) X(JSON, parameters)
+    X(STRING, name)                                                                            \
+    X(STRING, fingerprint) X(INTEGER, created) X(JSON, parameters) X(STRINGS, former_storages)
 WIRE_STRUCT(EncryptionKey, encryption_key, ENCRYPTION_KEY)
 
 /* keys: the key documents. key: the fingerprint of the key for new backups. */
@@ -40,3 +47,8 @@ BackupKey *encryption_key_unseal(const SecretKey *node, const json_t *document, 
 /* Returns a transaction that adds one of this node's keys from before its join to the cluster,
  * or NULL if the cluster has them all. The name gets a suffix, to clash with no other. */
 StoreTransaction *encryption_build_pre_join_key(const Store *store);
+
+/* Brings STATE/backup-keys up to date, in the background. The next call retries a failure. */
+void encryption_sync_key_files(const Agent *agent);
+/* Like backup_key_parse(), but also reads the text of such a file. Blocks. */
+BackupKey *encryption_parse_key_file(const char *text, const char *passphrase, GError **error);

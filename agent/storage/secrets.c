@@ -188,6 +188,8 @@ static void share_secrets_on_node_key_loaded(gpointer result, const GError *erro
 
 void storage_secrets_sync_with_members(Agent *agent)
 {
+    encryption_sync_key_files(agent);
+
     g_autoptr(json_t) documents = read_documents_with_secrets(agent);
     if (json_object_size(documents) > 0)
         load_node_key_async(agent, share_secrets_on_node_key_loaded, agent);

@@ -16,7 +16,8 @@ void storage_secrets_seal(Request *request, RequestHandler next);
 void storage_secrets_keep_existing(const Request *request, json_t *parameters);
 
 /* In the background, requests the secrets that this node lacks, and shares its own with members
- * that request them. Failures are retried at the next call. */
+ * that request them. Also updates the backup keys' files. Failures are retried at the next
+ * call. */
 void storage_secrets_sync_with_members(Agent *agent);
 /* Calls next once the secrets in the document at path have reached all nodes whose agents run.
  * If that takes too long, the request gets a warning. */

@@ -76,7 +76,7 @@ def key_and_storage(lab):
     until(lambda: copying_task(rpc, "secret"), "the restore goes on")
     result_of(rpc.task(RESUME, guest="secret", bandwidth=0))
     lib.holds("afterwards the key goes, with a warning", vm.backup,
-              str(other.call("backup.key_remove", name="needed").get("warnings")))
+              str(other.call("backup.key_remove", name="needed", confirm="needed").get("warnings")))
     same("and the storage", {}, other.call("storage.remove", storage="vault", confirm="vault"))
     vm.verify(rpc)
 

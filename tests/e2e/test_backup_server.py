@@ -261,7 +261,7 @@ def encryption(site):
     site.gantry("backup", "key-import", "theirs", THEIR_KEY, "--passphrase", "-", input=PASSPHRASE)
     site.restores("with the key, the copy is restored", theirs, "pbs")
     lab.sh("echo other | gantry backup key-export theirs --passphrase - >/srv/local/again.key")
-    site.gantry("backup", "key-remove", "theirs", "--yes")
+    site.gantry("backup", "key-remove", "theirs", "--confirm", "theirs")
     refused("without its key it is locked again", "state", their_short, rpc, "backup.restore", backup=theirs,
             storage="pbs")
     site.gantry("backup", "key-import", "theirs", "/srv/local/again.key", "--passphrase", "-", input="other")

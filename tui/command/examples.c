@@ -270,7 +270,7 @@ static const char *const examples[] = {
     "backup key-create main",
     "backup key-import main ./main.key --passphrase -",
     "backup key-export main --passphrase -",
-    "backup key-remove main",
+    "backup key-remove main --confirm main",
     "backup encrypt offsite main",
     "backup thaw web",
 

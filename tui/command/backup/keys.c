@@ -27,15 +27,16 @@ static gboolean print_preview(const CommandContext *cmd, GError **error)
                               backup_key_remove_params(cmd->params).name);
 }
 
+/* The agent wants the key's name if its preview has warnings. */
 static gboolean confirm_removal(const CommandContext *cmd, GError **error)
 {
-    g_autoptr(GError) failure = NULL;
-    g_autoptr(json_t) preview = preview_removal(cmd, &failure);
-    /* An agent before 0.5.0 refuses the parameter. */
-    if (!preview && wire_error_code(failure) != WIRE_ERROR_PARAMS)
-        return wire_pass(error, &failure);
+    g_autoptr(json_t) preview = preview_removal(cmd, error);
+    if (!preview)
+        return FALSE;
 
     command_print_reply_warnings(preview);
+    if (json_array_size(json_object_get(preview, "warnings")) > 0)
+        return command_confirm_by_typing_name(cmd, error);
 
     Command removing = *cmd->command;
     removing.loses = cmd->method->loses;
@@ -47,10 +48,15 @@ static gboolean confirm_removal(const CommandContext *cmd, GError **error)
 
 gboolean command_backup_key_remove(const CommandContext *cmd, GError **error)
 {
-    if (backup_key_remove_params(cmd->params).preview)
+    const BackupKeyRemoveParams params = backup_key_remove_params(cmd->params);
+    if (params.preview)
         return print_preview(cmd, error);
 
-    if (command_should_confirm(cmd) && !confirm_removal(cmd, error))
+    const gboolean asks = !params.confirm && command_should_confirm(cmd);
+    if (asks && !confirm_removal(cmd, error))
         return FALSE;
-    return command_run_method(cmd, error);
+
+    Connection *connection = NULL;
+    g_autoptr(json_t) answer = command_call_method(cmd, &connection, error);
+    return command_await_and_print_result(cmd, connection, answer, error);
 }

@@ -1,6 +1,6 @@
 /* Methods for backup encryption keys (agent/storage/encryption.h). Anything that needs the
  * node's key (file I/O) or a passphrase (slow) runs in a worker. */
-#include "agent/backup/storage.h"
+#include "agent/backup/key/needs.h"
 #include "agent/cluster/nodes.h"
 #include "agent/rpc/audit.h"
 #include "agent/rpc/handlers.h"
@@ -17,7 +17,7 @@
 
 #define NO_KEY "none"
 
-enum { DEADLINE = 60000, SEARCH_DEADLINE = 20000 /* ms */ };
+enum { DEADLINE = 60000 /* ms */ };
 
 /* ---- key documents ---- */
 
@@ -181,8 +181,8 @@ static gpointer run_create_backup_key(gpointer data, GError **error)
 static gpointer run_import(gpointer data, GError **error)
 {
     const KeyJob work = key_job(data);
-    g_autoptr(BackupKey) key = backup_key_parse(backup_key_import_params(work.params).key,
-                                                get_passphrase(&work), error);
+    g_autoptr(BackupKey) key = encryption_parse_key_file(
+        backup_key_import_params(work.params).key, get_passphrase(&work), error);
     if (!key)
         return NULL;
     return seal(&work, key, json_pack("{s:s}", "fingerprint", key->fingerprint), error);
@@ -283,94 +283,70 @@ static StoreTransaction *build_key_removal_transaction(const Store *store, gpoin
     return document_replace(store, path, NULL);
 }
 
-#define KEY_SEARCH(X) X(JSON, catalog) X(JSON, key)
-WIRE_STRUCT(KeySearch, key_search, KEY_SEARCH)
-
-static json_t *name_backup_if_it_needs_key(const Backup *backup, gconstpointer fingerprint)
+/* needs: from backup_key_find_needs(). */
+static gboolean check_removal_confirmed(const Request *request, const json_t *needs,
+                                        GError **error)
 {
-    if (!backup_is_encrypted(backup->manifest))
-        return NULL;
-    if (g_strcmp0(backup_signing_key_fingerprint(backup->manifest), fingerprint) != 0)
-        return NULL;
-    return json_string(backup->name);
+    const char *confirm = backup_key_remove_params(request->params).confirm;
+    if (!confirm && json_array_size(needs) == 0)
+        return TRUE;
+    if (g_strcmp0(confirm, request->object) == 0)
+        return TRUE;
+
+    if (confirm)
+        return wire_fail_reason(error, WIRE_REASON_NOT_CONFIRMED, WIRE_ERROR_PARAMS, "confirm",
+                                "to remove the key %s, repeat its name, not '%s'",
+                                request->object, confirm);
+    return wire_fail_reason(error, WIRE_REASON_NOT_CONFIRMED, WIRE_ERROR_PARAMS, "confirm",
+                            "%s. To remove it anyway, save it with 'gantry backup key-export "
+                            "%s', then add --confirm %s",
+                            json_string_value(json_array_get(needs, 0)), request->object,
+                            request->object);
 }
 
-/* Returns a warning for each of this node's storages that has, or may have, such backups. */
-static gpointer find_backups_that_need_key(gpointer data, GError **error)
+static void on_needs_found(gpointer result, const GError *failure, gpointer user)
 {
-    const KeySearch search = key_search(data);
-    const EncryptionKey key = encryption_key(search.key);
-    const BackupListing listing = {
-        .row = name_backup_if_it_needs_key, .user = key.fingerprint, .brief = TRUE};
-    json_t *warnings = json_array();
+    Request *request = user;
+    g_autoptr(json_t) needs = failure ? json_array() : result;
+    if (failure)
+        wire_array_add_printf(needs, "backups may need the key %s: %s", request->object,
+                              failure->message);
 
-    JSON_MEMBERS (storage, document, search.catalog) {
-        g_autoptr(json_t) names = json_array();
-        g_autoptr(GError) failure = NULL;
-        (void)backup_storage_list_backups(search.catalog, storage, &listing, names, &failure);
+    STRINGS_EACH (need, wire_strings_from_json(needs))
+        request_warn(request, "%s; keep its key file", need);
 
-        if (json_array_size(names) > 0)
-            wire_array_add_printf(
-                warnings,
-                "storage %s has backups that need the key %s (%zu, such as %s): keep its key "
-                "file, which 'gantry backup key-import' adds again",
-                storage, key.name, json_array_size(names),
-                json_string_value(json_array_get(names, 0)));
-        else if (failure && wire_error_reason(failure) != WIRE_REASON_NO_SUCH_STORAGE)
-            wire_array_add_printf(
-                warnings,
-                "storage %s may have backups that need the key %s, so keep its key file: %s",
-                storage, key.name, failure->message);
-    }
-    return warnings;
-}
-
-static void remove_key_unless_preview(Request *request)
-{
-    if (!backup_key_remove_params(request->params).preview) {
-        audit_and_commit_document_change(request, build_key_removal_transaction,
-                                         request_answer_on_store_commit);
+    if (backup_key_remove_params(request->params).preview) {
+        request_reply_with_result(request, json_object());
         return;
     }
 
     GError *error = NULL;
-    g_autoptr(StoreTransaction) trial =
-        build_key_removal_transaction(request->agent->store, request, &error);
-    if (trial)
-        request_reply_with_result(request, json_object());
-    else
+    if (!check_removal_confirmed(request, needs, &error)) {
         request_fail(request, error);
-}
+        return;
+    }
 
-static void on_backups_searched(gpointer result, const GError *error, gpointer user)
-{
-    Request *request = user;
-    g_autoptr(json_t) warnings = result;
-    STRINGS_EACH (warning, wire_strings_from_json(warnings))
-        request_warn(request, "%s", warning);
-    if (error)
-        request_warn(request, "backups may still need the key %s, so keep its key file: %s",
-                     request->object, error->message);
-
-    remove_key_unless_preview(request);
+    audit_and_commit_document_change(request, build_key_removal_transaction,
+                                     request_answer_on_store_commit);
 }
 
 static void serve_backup_key_remove(Request *request)
 {
+    const Agent *agent = request->agent;
     request->object = g_strdup(backup_key_remove_params(request->params).name);
-    g_autoptr(json_t) keys = encryption_list_keys(request->agent->store);
-    g_autoptr(json_t) key =
-        json_deep_copy(find_encryption_key(keys, request->object, "name", NULL));
-    if (!key) {
-        remove_key_unless_preview(request); /* which reports that */
+
+    /* What no confirmation can overcome is said first. */
+    GError *error = NULL;
+    g_autoptr(StoreTransaction) trial =
+        build_key_removal_transaction(agent->store, request, &error);
+    if (!trial) {
+        request_fail(request, error);
         return;
     }
 
-    g_autoptr(json_t) catalog = storage_catalog_build(request->agent);
-    worker_submit_json_in_out(request->agent->workers, "the backups of a key", SEARCH_DEADLINE,
-                              find_backups_that_need_key,
-                              key_search_json(&(KeySearch){.catalog = catalog, .key = key}),
-                              on_backups_searched, request);
+    g_autoptr(json_t) keys = encryption_list_keys(agent->store);
+    backup_key_find_needs(agent, find_encryption_key(keys, request->object, "name", NULL),
+                          on_needs_found, request);
 }
 
 /* ---- choosing a storage's key ---- */
@@ -400,6 +376,33 @@ static gboolean check_can_encrypt(const Agent *agent, const char *storage, GErro
     return TRUE;
 }
 
+/* Replaces the storage's document at `path`. Its key so far remembers the storage, whose
+ * backups need that key even after the storage is removed. chosen may be NULL. */
+static StoreTransaction *replace_storage_key(const Store *store, const char *path,
+                                             const char *storage, const json_t *chosen)
+{
+    StoreTransaction *transaction = document_replace(store, path, chosen);
+    g_autoptr(json_t) before = document_read(store, path, NULL);
+    g_autoptr(json_t) keys = encryption_list_keys(store);
+    const Encryption encryption = encryption_of(before);
+    const EncryptionKey key =
+        encryption_key(wire_array_find(keys, "fingerprint", WIRE_OR(encryption, key, "")));
+    if (!key.json || wire_strings_contain(key.former_storages, storage))
+        return transaction;
+
+    json_t *storages = json_array();
+    STRINGS_EACH (name, key.former_storages)
+        wire_array_add(storages, name);
+    wire_array_add(storages, storage);
+    json_object_set_new(key.json, "former_storages", storages);
+
+    g_autofree char *key_path = encryption_key_document_path(key.json);
+    g_autofree char *text = json_dumps(key.json, JSON_COMPACT | JSON_SORT_KEYS);
+    document_require_unchanged(store, transaction, key_path);
+    store_transaction_put(transaction, key_path, text, strlen(text));
+    return transaction;
+}
+
 static StoreTransaction *build_storage_encryption_update(const Store *store, gpointer user,
                                                          GError **error)
 {
@@ -414,7 +417,7 @@ static StoreTransaction *build_storage_encryption_update(const Store *store, gpo
         !check_can_encrypt(request->agent, params.storage, error))
         return NULL;
     if (ends)
-        return document_replace(store, path, NULL);
+        return replace_storage_key(store, path, params.storage, NULL);
 
     const json_t *document = find_encryption_key(keys, params.key, "key", error);
     if (!document)
@@ -423,7 +426,7 @@ static StoreTransaction *build_storage_encryption_update(const Store *store, gpo
     g_autoptr(json_t) chosen =
         encryption_of_json(&(Encryption){.key = encryption_key(document).fingerprint});
     document_preserve_unknown_keys(store, path, chosen, "");
-    return document_replace(store, path, chosen);
+    return replace_storage_key(store, path, params.storage, chosen);
 }
 
 static void serve_backup_encrypt(Request *request)
