@@ -345,7 +345,7 @@ def copy_jobs(site):
           eventually(lambda: "the schedule home succeeded" in lab.try_run("cat", "/srv/local/mail").stdout))
     check("and keeps to its target's limit", time.monotonic() - start > 2.9, time.monotonic() - start)
     newest = site.ids("pbs")[0]
-    same("with its new source, guests and retention", [newest],
+    same("with its new source and guests, and spares what was made by hand", site.ids("pbs"),
          [row["id"] for row in rpc.call("backup.list", storage="slow")["backups"]])
     lab.sh("echo >$1/backup/$2/index.json.blob", SLOW, newest)
     holds("a damaged copy is a warning", f"the copy of backup {newest} is damaged",
