@@ -121,6 +121,10 @@ static gboolean bring(const SiteCalls *calls, const json_t *pairing, json_t *row
 {
     const SitePlanItem item = site_plan_item(row);
     const SitePlanExtras extras = site_plan_extras(row);
+    if (g_str_equal(item.way, SITE_WAY_ORIGINAL) && !extras.arrived)
+        return site_take_step(calls, "reinstate", item.uuid,
+                              (SiteDetails){.generation = extras.generation}, error);
+
     const SiteDetails begun = {.generation = extras.generation,
                                .arrived = extras.arrived,
                                .backup = item.backup,
@@ -139,9 +143,7 @@ static gboolean bring(const SiteCalls *calls, const json_t *pairing, json_t *row
 static gboolean bring_and_start(const SiteCalls *calls, const json_t *pairing, json_t *row,
                                 GError **error)
 {
-    const gboolean is_reinstated = g_str_equal(site_plan_item(row).way, SITE_WAY_ORIGINAL) &&
-                                   !site_plan_extras(row).arrived;
-    if (!is_reinstated && !bring(calls, pairing, row, error))
+    if (!bring(calls, pairing, row, error))
         return FALSE;
 
     const SitePlanItem item = site_plan_item(row);

@@ -100,6 +100,7 @@ static void add_copy(json_t *copies, GHashTable *documents, const StoreDocument 
                            .pool = settings.pool,
                            .defined = definition != NULL,
                            .active = is_active(record),
+                           .running = g_strcmp0(record.state, "running") == 0,
                            .runs = managed ? managed->wanted : is_active(record),
                            .protection = wire_get_boolean(metadata, "protection", FALSE),
                            .files = files,

@@ -333,6 +333,9 @@ static void settle_guest(SiteLedger *ledger, const char *uuid)
     if (site_claim_has_copy(claim) && claim.standing != SITE_GONE && copy.id)
         describe_guest(ledger, uuid, copy);
 
+    const gboolean lingers = claim.standing == SITE_AWAY && copy.running;
+    site_ledger_set(ledger, uuid, "lingers", lingers ? json_true() : NULL);
+
     /* What is left of a first generation would only make the record grow. */
     const gboolean is_forgotten =
         claim.standing == SITE_GONE ||

@@ -11,8 +11,10 @@
 
 enum { SITE_GUESTS_MAX = 1000 }; /* that a selection protects, so that the record fits */
 
-/* What site.state returns. copies: see copies.h. */
-#define SITE_STATE(X) X(JSON, pairing) X(JSON, own) X(JSON, other) X(JSON, copies)
+/* What site.state returns. copies: see copies.h. published: the serial number of the last
+ * record of this site that this node has seen in the shared storage; 0 if that has failed. */
+#define SITE_STATE(X)                                                                          \
+    X(JSON, pairing) X(JSON, own) X(JSON, other) X(JSON, copies) X(INTEGER, published)
 WIRE_STRUCT(SiteState, site_state, SITE_STATE)
 
 typedef struct {

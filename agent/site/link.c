@@ -306,6 +306,11 @@ const GError *site_link_get_failure(const SiteLink *link, guint *count)
     return link->failure;
 }
 
+gint64 site_link_get_published(const SiteLink *link)
+{
+    return link->published;
+}
+
 gboolean site_link_has_published(const SiteLink *link)
 {
     return link->published == read_serial(link, "/own");

@@ -25,5 +25,7 @@ void site_link_settle(SiteLink *link);
 gint64 site_link_get_age(const SiteLink *link);
 /* Returns the error of the last pass, borrowed, and sets *count to the failures in a row. */
 const GError *site_link_get_failure(const SiteLink *link, guint *count);
+/* Returns SiteState.published (ledger.h). */
+gint64 site_link_get_published(const SiteLink *link);
 /* Whether this node has seen the present record of this site in the storage. */
 gboolean site_link_has_published(const SiteLink *link);

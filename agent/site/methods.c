@@ -33,7 +33,10 @@ static void serve_state(Request *request)
         return;
 
     g_auto(SiteLedger) ledger = site_ledger_read(request->agent, get_site(request));
-    request_reply_with_result(request, site_ledger_to_json(&ledger));
+    json_t *state = site_ledger_to_json(&ledger);
+    wire_set_integer(state, "published",
+                     site_monitor_get_published(request->agent->sites, get_site(request)));
+    request_reply_with_result(request, state);
 }
 
 static void on_exchanged(const GError *error, gpointer request)

@@ -480,6 +480,11 @@ void site_monitor_sync(SiteMonitor *monitor, const char *site, gboolean surveys,
     site_link_exchange(partner->link, on_exchanged, sync);
 }
 
+gint64 site_monitor_get_published(SiteMonitor *monitor, const char *site)
+{
+    return site_link_get_published(ensure_partner(monitor, site)->link);
+}
+
 SiteMonitor *site_monitor_new(Agent *agent)
 {
     SiteMonitor *monitor = g_new(SiteMonitor, 1);

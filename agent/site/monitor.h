@@ -22,6 +22,8 @@ void site_monitor_free(SiteMonitor *monitor);
 /* Exchanges records with a site that exists, now. With `surveys`, a fresh survey follows. */
 void site_monitor_sync(SiteMonitor *monitor, const char *site, gboolean surveys,
                        ReconcilerDone done, gpointer user);
+/* Returns SiteState.published (ledger.h) for a site that exists. */
+gint64 site_monitor_get_published(SiteMonitor *monitor, const char *site);
 
 /* TaskKind.ended() of the tasks that take guests (steps.h). */
 void site_monitor_on_task_ended(Agent *agent, const TaskInfo *info);

@@ -1,6 +1,7 @@
 /* The task cluster.site_recover. It stores and publishes its claims before it restores
- * anything, so a site that returns meanwhile starts none of these guests. One failure does not
- * stop the others, and a second run takes up those that are left. */
+ * anything, so a site that returns meanwhile starts none of these guests; only `force`
+ * goes on with claims that the shared storage has not taken. One failure does not stop the
+ * others, and a second run takes up those that are left. */
 #include "agent/site/arrival.h"
 #include "agent/site/ledger.h"
 #include "agent/site/monitor.h"
@@ -10,6 +11,9 @@
 #include "backend/base/wait.h"
 #include "backend/wire/params/cluster.h"
 #include "backend/wire/params/results.h"
+
+/* YIELD_SECONDS: two of the other site's readings, and the time to pause a guest. */
+enum { YIELD_SECONDS = 45, POLL_US = 1000000 };
 
 /* The record that was read last is authentic, and will do if the storage has no other. */
 static json_t *read_state(const SiteCalls *calls, gboolean force, GError **error)
@@ -30,7 +34,10 @@ static json_t *read_state(const SiteCalls *calls, gboolean force, GError **error
 
     job_warn(calls->job, "this goes by the record of site %s that was read last: %s",
              calls->site, failure->message);
-    return site_call_state(calls, error);
+    state = site_call_state(calls, error);
+    if (state && !force && site_state(state).published == 0)
+        job_warn(calls->job, "until the shared storage works again, a recovery needs --force");
+    return state;
 }
 
 static gboolean is_taken(const json_t *row, gboolean force)
@@ -43,32 +50,129 @@ static gboolean is_taken(const json_t *row, gboolean force)
     return force && item.node && !item.guest;
 }
 
+/* ---- the claims ---- */
+
+/* Succeeds once the shared storage has every step that the cluster has stored so far. */
+static gboolean publish(const SiteCalls *calls, GError **error)
+{
+    g_autoptr(json_t) before = site_call_state(calls, error);
+    if (!before)
+        return FALSE;
+
+    g_autoptr(GError) failure = NULL;
+    g_autoptr(json_t) exchanged = site_call_exchange(calls, &failure);
+    if (exchanged)
+        return TRUE;
+
+    /* An exchange also fails for the other site's record, which holds nothing back. */
+    g_autoptr(json_t) after = site_call_state(calls, NULL);
+    if (site_state(after).published >= site_record(site_state(before).own).serial)
+        return TRUE;
+    return wire_pass(error, &failure);
+}
+
+/* A claim cannot be taken back, and would stop the other site's guests whenever the storage
+ * works again. So none is made until the storage has taken a record. */
+static gboolean check_can_publish(const SiteCalls *calls, const json_t *guests, GError **error)
+{
+    if (!site_take_steps(calls, "probe", guests, error))
+        return FALSE;
+
+    g_autoptr(GError) failure = NULL;
+    if (publish(calls, &failure))
+        return TRUE;
+    return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                     "nothing is recovered, as site %s cannot be told, and would start its "
+                     "guests too when it returns: %s. Mend the shared storage, or keep that "
+                     "site off and add --force",
+                     calls->site, failure->message);
+}
+
+static gboolean publish_claims(const SiteCalls *calls, gboolean force, GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    if (publish(calls, &failure))
+        return TRUE;
+    if (!force)
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE,
+                         "the guests belong here now, but none is started, as site %s cannot "
+                         "be told: %s. Mend the shared storage and recover again, or keep that "
+                         "site off and add --force",
+                         calls->site, failure->message);
+
+    job_warn(calls->job,
+             "site %s may not know of this recovery until the shared storage works again. "
+             "Keep it off until then: %s",
+             calls->site, failure->message);
+    return TRUE;
+}
+
+static gboolean may_run_there(const json_t *state, const json_t *guests)
+{
+    JSON_MEMBERS (uuid, unused, guests) {
+        const SiteEntry entry = site_record_get_entry(site_state(state).other, uuid);
+        const SiteClaim claim = site_record_get_claim(site_state(state).other, uuid);
+        const gboolean is_protected = site_claim_has_copy(claim) && claim.standing != SITE_GONE;
+        if (entry.lingers || (is_protected && entry.runs))
+            return TRUE;
+    }
+    return FALSE;
+}
+
+/* Originals are mostly taken back from a site that is up, and they start at once. */
+static gboolean await_other_site(const SiteCalls *calls, const json_t *guests, GError **error)
+{
+    Waiter waiter = waiter_with_retry_timeout(calls->job, YIELD_SECONDS, POLL_US);
+    do {
+        json_decref(site_call_exchange(calls, NULL));
+        g_autoptr(json_t) state = site_call_state(calls, error);
+        if (!state)
+            return FALSE;
+        if (!may_run_there(state, guests))
+            return TRUE;
+
+        job_report_progress(calls->job, -1, "waiting for the other site to pause its copies");
+    } while (wait_before_retry(&waiter));
+
+    if (!job_may_continue(calls->job, error))
+        return FALSE;
+
+    job_warn(calls->job,
+             "site %s has not paused its copies within %d s. If it is cut off but alive, they "
+             "run until it reads this site's record",
+             calls->site, YIELD_SECONDS);
+    return TRUE;
+}
+
 static gboolean claim_guests(const SiteCalls *calls, const json_t *rows,
                              const ClusterSiteRecoverParams *params, GError **error)
 {
     g_autoptr(json_t) guests = json_object();
     WIRE_EACH (site_plan_item, item, rows) {
         const SitePlanExtras extras = site_plan_extras(item.json);
-        const SiteDetails details = {
-            .backup = item.backup, .generation = extras.generation, .due = extras.due};
+        const SiteDetails details = {.backup = item.backup,
+                                     .generation = extras.generation,
+                                     .due = extras.due,
+                                     .originals = params->originals};
         if (is_taken(item.json, params->force))
             json_object_set_new(guests, item.uuid, site_details_json(&details));
     }
     if (json_object_size(guests) == 0)
         return TRUE;
 
-    if (!site_take_steps(calls, params->originals ? "reinstate" : "seize", guests, error))
+    if (!params->force && !check_can_publish(calls, guests, error))
+        return FALSE;
+    if (!site_take_steps(calls, "seize", guests, error))
+        return FALSE;
+    if (!publish_claims(calls, params->force, error))
         return FALSE;
 
-    g_autoptr(GError) failure = NULL;
-    g_autoptr(json_t) state = site_call_exchange(calls, &failure);
-    if (!state)
-        job_warn(calls->job,
-                 "site %s may not know of this recovery until the shared storage works again. "
-                 "Keep it off until then: %s",
-                 calls->site, failure->message);
-    return TRUE;
+    if (!params->originals || params->force)
+        return TRUE;
+    return await_other_site(calls, guests, error);
 }
+
+/* ---- the guests ---- */
 
 static void recover_guest(const SiteCalls *calls, const json_t *pairing, json_t *row)
 {

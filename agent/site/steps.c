@@ -122,16 +122,28 @@ static gboolean check_plan_holds(const Step *step, gboolean due, GError **error)
     return fail_changed(step, error);
 }
 
+static gboolean probe(const Step *step, GError **error)
+{
+    wire_set_string(step->ledger->own, "probe", step->task);
+    return TRUE;
+}
+
 static gboolean seize(const Step *step, GError **error)
 {
     if (!check_plan_holds(step, step->details.due, error))
         return FALSE;
+
+    const SiteClaim before = site_record_get_claim(step->ledger->own, step->uuid);
     if (!advance(step, SITE_SEIZE, error))
         return FALSE;
 
     if (!step->details.due)
         set(step, "backup", json_string(step->details.backup));
     take_for_task(step);
+
+    /* If both sites own the guest, the copy here is not held, and may go on running. */
+    if (step->details.originals && site_claim_has_copy(before))
+        return advance(step, SITE_ARRIVE, error);
     return TRUE;
 }
 
@@ -139,7 +151,9 @@ static gboolean reinstate(const Step *step, GError **error)
 {
     if (!site_ledger_get_copy(step->ledger, step->uuid).defined)
         return wire_fail(error, WIRE_ERROR_STATE, "the original no longer exists");
-    if (!seize(step, error))
+    if (site_record_get_claim(step->ledger->own, step->uuid).standing == SITE_HERE)
+        return TRUE;
+    if (!check_plan_holds(step, TRUE, error))
         return FALSE;
 
     set(step, "backup", NULL);
@@ -227,8 +241,9 @@ static const struct StepRow {
     {"hold", hold, OWN_TASK},
     {"give", give, OWN_TASK},
     {"withdraw", withdraw, FREE_OR_OWN},
+    {"probe", probe, ANY_TASK},
     {"seize", seize, FREE_OR_OWN},
-    {"reinstate", reinstate, FREE_OR_OWN},
+    {"reinstate", reinstate, OWN_TASK},
     {"begin", begin, FREE_OR_OWN},
     {"arrive", arrive, OWN_TASK},
     {"end", end, FREE_OR_OWN},

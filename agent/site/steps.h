@@ -2,7 +2,8 @@
  *
  *    offer, hold, give, withdraw   a handover, at the owner
  *    answer                        to an offer: obstacles decline it
- *    seize, reinstate              a recovery: from a backup, or with the copy that is here
+ *    probe                         changes the record but no claim, so that it is written again
+ *    seize, reinstate              a recovery: the claim, and then the copy that is here
  *    begin, arrive, end            the restore of a guest that is due
  *    drill                         a guest's result
  *
@@ -13,12 +14,13 @@
 #include "backend/wire/struct.h"
 
 /* What a step needs to know of a guest. Most members go into its SiteEntry or SiteMark.
- * generation, due, arrived: as in the plan (plan.h), which must still hold. */
+ * generation, due, arrived: as in the plan (plan.h), which must still hold. originals: the
+ * recovery restores nothing. */
 /* clang-format off */
 #define SITE_DETAILS(X)                                                                        \
     X(INTEGER, offer) X(STRINGS, obstacles) X(STRINGS, warnings) X(STRING, backup)             \
     X(STRING, target) X(STRING, new_name) X(JSON, autostart) X(STRING, failure)                \
-    X(BOOLEAN, restart) X(STRING, result) X(STRING, id) X(INTEGER, generation) X(BOOLEAN, due) X(BOOLEAN, arrived)
+    X(BOOLEAN, restart) X(STRING, result) X(STRING, id) X(INTEGER, generation) X(BOOLEAN, due) X(BOOLEAN, arrived) X(BOOLEAN, originals)
 /* clang-format on */
 WIRE_STRUCT(SiteDetails, site_details, SITE_DETAILS)
 

@@ -35,9 +35,10 @@ typedef struct {
     guint writer_threads; /* that it takes to keep put_chunk() busy; 0: by the number of CPUs */
     guint chunks_ahead;   /* to fetch before their use; 0: as many as a distant server takes */
     /* Set by the code that opens the store; backup_store_close() frees them. */
-    GPtrArray *keys;      /* of BackupKey: the decryption keys; may be NULL */
-    const BackupKey *key; /* the one of `keys` that encrypts new backups; NULL: unencrypted */
-    char *storage;        /* the name of its storage; may be NULL */
+    GPtrArray *keys;       /* of BackupKey: the decryption keys; may be NULL */
+    const BackupKey *key;  /* the one of `keys` that encrypts new backups; NULL: unencrypted */
+    char *storage;         /* the name of its storage; may be NULL */
+    gboolean uses_reserve; /* new backups may take the space that the store keeps free */
 } BackupStore;
 
 typedef struct {

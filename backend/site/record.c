@@ -210,6 +210,9 @@ static char *put_record(BackupStore *store, const char *group, const json_t *jso
     /* A locked record could not be removed, and there is one for each change. */
     if (store->ops->lock_new_backups)
         store->ops->lock_new_backups(store, 0);
+
+    /* A storage that is too full for backups must still carry a recovery's claims. */
+    store->uses_reserve = TRUE;
     g_autoptr(BackupWriter) writer = open_writer(store, group, error);
     if (!writer)
         return NULL;

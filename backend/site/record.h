@@ -30,12 +30,13 @@ WIRE_STRUCT(SiteRecord, site_record, SITE_RECORD)
  * seized: the writer has begun this generation without asking.
  * obstacles, warnings: the answer to an offer.
  * task, node: the handover or arrival that is under way.
- * target, new_name: where an arrival restores it, and as what. failure: why that has failed. */
+ * target, new_name: where an arrival restores it, and as what. failure: why that has failed.
+ * lingers: the writer's original still runs. */
 #define SITE_ENTRY(X)                                                                          \
     X(INTEGER, generation) X(TEXT, standing) X(INTEGER, offer) X(BOOLEAN, agreed)              \
     X(TEXT, id) X(TEXT, name) X(BOOLEAN, runs) X(INTEGER, since) X(STRING, backup)             \
     X(BOOLEAN, seized) X(STRINGS, obstacles) X(STRINGS, warnings) X(STRING, task)              \
-    X(STRING, node) X(STRING, target) X(STRING, new_name) X(STRING, failure)
+    X(STRING, node) X(STRING, target) X(STRING, new_name) X(STRING, failure) X(BOOLEAN, lingers)
 /* clang-format on */
 WIRE_STRUCT(SiteEntry, site_entry, SITE_ENTRY)
 

@@ -158,8 +158,8 @@ def crossing(lab):
         berlin.sh("rm $1/linger", berlin.call("guest.disks", guest="db")["disks"][0]["where"])
         lib.until(lambda: berlin.standing("db") == "away", "the guest is given away")
 
-        ended = paris.recover()
-        check("a site without the store recovers from its copy", ended["state"] == "done", ended)
+        ended = paris.recover(force=True)
+        check("a site without the store can be forced to recover from its copy", ended["state"] == "done", ended)
         holds("and is told to keep the other off", "Keep it off", ended["result"]["warnings"])
         paris.reveal(pair.path)
         last = berlin.backups("ct/")[-1]

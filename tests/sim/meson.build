@@ -68,7 +68,7 @@ test('sites-sim', sites_sim, args: ['--runs', '5000'], suite: ['unit', 'sim'], t
 test('sites-sim-100000', sites_sim, args: ['--runs', '100000'], suite: 'sim', timeout: 600)
 foreach fault : ['no-hold', 'early-start', 'take-back', 'no-gate', 'no-pause', 'by-date', 'any-serial',
                  'any-generation', 'no-tombstone', 'no-withdrawal', 'old-plan', 'newest-gift', 'late-restore',
-                 'no-start', 'old-runs', 'boot-runs']
+                 'no-start', 'old-runs', 'unpublished', 'boot-runs']
   test('sites-sim-' + fault, sites_sim, args: ['--fault', fault, '--runs', '1000000'], suite: 'sim',
     timeout: 600)
 endforeach

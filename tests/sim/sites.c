@@ -166,7 +166,8 @@ static void boot(Site *site)
     site_trace(site, "boots");
     site->is_down = false;
     site->copy.is_due_at_boot = site->copy.autostart;
-    site->taken_at_boot = site->partner->published.claim.generation;
+    site->taken_at_boot =
+        MAX(site->partner->published.claim.generation, site->partner->recovered_in);
 }
 
 static void kill_task(Site *site, Task *task)
@@ -198,6 +199,9 @@ static void disturb(Site *site)
     } else if (percent < 35) {
         site_trace(site, "is cut off");
         site->is_cut_off = true;
+    } else if (percent < 45) {
+        site_trace(site, "fills the store");
+        site->world->is_full = true;
     } else if (percent < 75) {
         kill_task(site, task);
     } else if (percent < 80) {
@@ -266,6 +270,14 @@ static void stop_original(Site *site)
     site->copy.power = STOPPED;
 }
 
+static void recover(Site *site)
+{
+    Random *random = &site->world->random;
+    const gboolean originals = random_once_in(random, 3);
+    const gboolean force = random_once_in(random, 3);
+    task_begin_recovery(site, originals, force);
+}
+
 static void act_by_hand(Site *site, const Weather *weather)
 {
     Random *random = &site->world->random;
@@ -277,7 +289,7 @@ static void act_by_hand(Site *site, const Weather *weather)
     else if (percent < 55)
         stop_original(site);
     else if (percent < 80 && random_once_in(random, weather->recoveries))
-        task_begin_recovery(site, random_once_in(random, 3));
+        recover(site);
     else if (percent >= 80 && percent < 95 && random_once_in(random, weather->switches))
         switch_power(site);
     else if (percent >= 95 && percent < 98 && random_once_in(random, weather->deletes))
@@ -330,8 +342,10 @@ static void take_turn(Site *site, const Weather *weather)
         link_finish_late_calls(site);
     else if (percent < 84)
         ledger_settle(site);
-    else if (percent < 88)
+    else if (percent < 87)
         site->is_cut_off = false;
+    else if (percent < 88)
+        site->world->is_full = false;
     else if (percent < 96)
         act_by_hand(site, weather);
     else if (random_once_in(random, weather->faults))
@@ -379,7 +393,7 @@ static void finish_by_hand(World *world, Site *owner)
 {
     if (owner->own.claim.standing == SITE_DUE && owner->own.seized) {
         stop_original(owner);
-        task_begin_recovery(owner, FALSE);
+        task_begin_recovery(owner, FALSE, FALSE);
         come_to_rest(world);
     }
 
@@ -390,6 +404,7 @@ static void finish_by_hand(World *world, Site *owner)
 static void heal(World *world)
 {
     world->mishaps = 0;
+    world->is_full = false;
     for (Site *site = world->sites; site < world->sites + 2; site++) {
         site_trace(site, "has no more faults");
         site->is_cut_off = false;
@@ -492,6 +507,7 @@ static const struct FaultRow {
     {"late-restore", SUPERSEDED, FAULT_LATE_RESTORE},
     {"no-start", LEFT_OFF, FAULT_NO_START},
     {"old-runs", LEFT_OFF, FAULT_OLD_RUNS},
+    {"unpublished", UNGATED, FAULT_UNPUBLISHED},
     {"boot-runs", LEFT_OFF, FAULT_BOOT_RUNS},
 };
 

@@ -50,7 +50,7 @@ static gint64 date_backup(const Site *site)
 int copy_back_up(Site *site)
 {
     World *world = site->world;
-    if (!site->copy.files || site->is_cut_off || site->restore.backup)
+    if (!site->copy.files || site->is_cut_off || world->is_full || site->restore.backup)
         return 0;
 
     const Backup backup = {.site = site->index,
@@ -306,6 +306,9 @@ static void take_gift_back(Site *site)
 static void write_record(Site *site)
 {
     site->link = LINK_IDLE;
+    if (site->world->is_full)
+        return;
+
     if (!site->is_cut_off && !world_has_mishap(site->world)) {
         put_record(site, &site->writing);
         return;

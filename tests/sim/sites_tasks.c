@@ -169,7 +169,7 @@ static gboolean reinstate(Site *site, Task *task)
 {
     if (!site->copy.files)
         return FALSE;
-    if (!seize(site, task))
+    if (!is_plan_current(site, &task->row, TRUE))
         return FALSE;
 
     /* The person has chosen to do without what was written since. */
@@ -426,15 +426,37 @@ void monitor_receive(Site *site)
 
 /* ---- cluster.site_recover ---- */
 
-static void claim_guest(Site *site, Task *task)
+static void take_original(Site *site, Task *task)
 {
-    if (!take_step(site, task, task->originals ? reinstate : seize, FREE_OR_OWN)) {
+    go_on_if(take_step(site, task, reinstate, OWN_TASK), task, start_guest);
+}
+
+/* The probe before the claim is left out: the store may fail just after it. */
+static void publish_claim(Site *site, Task *task)
+{
+    const gboolean is_published = site->published.serial >= task->serial;
+    if (!is_published && !site->is_cut_off && !site->world->is_full)
+        return;
+    if (!is_published && !task->force && site->world->fault != FAULT_UNPUBLISHED) {
         fail(task);
         return;
     }
 
+    if (!task->force)
+        site->recovered_in = task->row.generation;
+    task->next = task->originals ? take_original : begin_arrival;
+}
+
+static void claim_guest(Site *site, Task *task)
+{
+    if (!take_step(site, task, seize, FREE_OR_OWN)) {
+        fail(task);
+        return;
+    }
+
+    task->serial = site->own.serial;
     task->on_failure = report_failure;
-    task->next = task->originals ? start_guest : begin_arrival;
+    task->next = publish_claim;
 }
 
 static void plan_recovery(Site *site, Task *task)
@@ -442,9 +464,9 @@ static void plan_recovery(Site *site, Task *task)
     go_on_if(build_plan(site, task) && !task->row.is_blocked, task, claim_guest);
 }
 
-void task_begin_recovery(Site *site, gboolean originals)
+void task_begin_recovery(Site *site, gboolean originals, gboolean force)
 {
-    begin_task(site, (Task){.next = plan_recovery, .originals = originals},
+    begin_task(site, (Task){.next = plan_recovery, .originals = originals, .force = force},
                originals ? "a recovery with originals" : "a recovery");
 }
 

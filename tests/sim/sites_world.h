@@ -44,6 +44,7 @@ typedef enum {
     FAULT_LATE_RESTORE,   /* a generation begins while a restore for an earlier one runs */
     FAULT_NO_START,       /* nobody starts a guest whose task dies just after its arrival */
     FAULT_OLD_RUNS,       /* a recovery takes `runs` from an earlier generation */
+    FAULT_UNPUBLISHED,    /* a recovery goes on with a claim that the store has refused */
     FAULT_BOOT_RUNS,      /* a guest that awaits its autostart counts as stopped */
 } Fault;
 
@@ -107,7 +108,8 @@ struct Task {
     Stage next, on_failure;
     int id, backup;
     gint64 offer;
-    bool is_handover, is_receiver, is_halted, was_running, originals;
+    bool is_handover, is_receiver, is_halted, was_running, originals, force;
+    gint64 serial; /* of the record with a recovery's claim */
     Row row;
 };
 
@@ -134,10 +136,13 @@ struct Site {
 
     LinkStage link;
     Record reading, writing;
-    Record slow_reading;  /* of another node */
-    Record late_write;    /* that has timed out, and may yet arrive */
-    Record published;     /* the current one in the shared store */
-    gint64 taken_at_boot; /* for the checks: the generation in the partner's record then */
+    Record slow_reading; /* of another node */
+    Record late_write;   /* that has timed out, and may yet arrive */
+    Record published;    /* the current one in the shared store */
+
+    /* For the checks. */
+    gint64 recovered_in;  /* the last generation that a recovery without force went on with */
+    gint64 taken_at_boot; /* the partner's recovered_in then, or the generation in its record */
 };
 
 typedef struct {
@@ -149,6 +154,7 @@ typedef struct World {
     Fault fault;
     bool is_traced;
     guint mishaps; /* a call fails once in so many times; 0: never */
+    bool is_full;  /* the shared store can be read, but refuses every write */
     gint64 now;
     int last_id;
     Site sites[2];
@@ -194,7 +200,7 @@ void chores_run(Site *site);
 /* ---- sites_tasks.c ---- */
 
 void task_begin_handover(Site *site);
-void task_begin_recovery(Site *site, gboolean originals);
+void task_begin_recovery(Site *site, gboolean originals, gboolean force);
 /* Begins site.receive if that has something to do. */
 void monitor_receive(Site *site);
 void task_advance(Site *site, Task *task);

@@ -216,6 +216,9 @@ int datastore_lock(const Datastore *store, gboolean exclusive, gboolean wait, co
 
 gboolean datastore_check_free_space(const Datastore *store, guint64 bytes, GError **error)
 {
+    if (store->base.uses_reserve)
+        return TRUE;
+
     struct statvfs status = {0};
     (void)fstatvfs(store->directory, &status);
     guint64 block = status.f_frsize;

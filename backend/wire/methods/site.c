@@ -47,7 +47,8 @@ static const WireParameter add_parameters[] = {
 
 #define CHOICE                                                                                 \
     ROW("guests", WIRE_TYPE_STRINGS, false, 0, 1000, .label = "Only these guests",             \
-        .help = "names, or IDs at the other site" BY_DEFAULT("all of its guests")),            \
+        .help = "names, or IDs at the other site; also of deleted guests" BY_DEFAULT(          \
+            "all of its guests")),                                                             \
         ROW("at", WIRE_TYPE_STRING, false, 1, 64, .label = "As of",                            \
             .help = "use no backup after this time, e.g. '2026-12-17 20:00'" BY_DEFAULT(       \
                 "the newest"))
@@ -60,7 +61,8 @@ static const WireParameter recover_parameters[] = {
     {"originals", WIRE_TYPE_BOOLEAN, false, .label = "Use the originals",
      .help = "restore nothing: take guests back as they were when they left this site"},
     {"force", WIRE_TYPE_BOOLEAN, false, .label = "Despite obstacles",
-     .help = "also restore the guests that lack something here"},
+     .help = "also restore the guests that lack something here, and go on if the other site "
+             "cannot be told"},
     END_OF_PARAMETERS};
 
 static const WireParameter test_parameters[] = {
@@ -88,7 +90,7 @@ static const WireParameter handover_parameters[] = {
 static const WireParameter change_parameters[] = {
     SITE,
     {"step", WIRE_TYPE_STRING, true,
-     .choices = "offer|hold|give|withdraw|answer|seize|reinstate|begin|arrive|end|drill",
+     .choices = "offer|hold|give|withdraw|answer|probe|seize|reinstate|begin|arrive|end|drill",
      .help = "what happens to the guests"},
     {"task", WIRE_TYPE_TASK, true, .help = "the calling task"},
     {"guests", WIRE_TYPE_OBJECT, true, .help = "the step's details, by the guests' keys"},
