@@ -5,6 +5,7 @@
 #include "backend/backup/copy.h"
 #include "agent/backup/foreign.h"
 #include "agent/backup/prune.h"
+#include "agent/backup/recovery/site_namespaces.h"
 #include "agent/backup/storage.h"
 #include "agent/backup/tasks.h"
 #include "agent/store/sites.h"
@@ -308,6 +309,13 @@ static gboolean copy_all_backup_groups(CopyRun *run, GError **error)
             !is_guest_selected(run, source_backups->pdata[newest], found))
             continue;
 
+        g_autoptr(GError) refusal = NULL;
+        if (!backup_site_check_group(run->claims, run->copy.to, groups->pdata[i], &refusal)) {
+            job_warn(run->copy.job, "%s is not copied: %s", (const char *)groups->pdata[i],
+                     refusal->message);
+            continue;
+        }
+
         run->matched++;
         copy_backup_group(run, source_backups, 100.0 * i / groups->len,
                           100.0 * (i + 1) / groups->len);
@@ -420,6 +428,8 @@ static gboolean run_backup_copy_task(const TaskRequest *request, const Job *job,
 static gboolean prepare_copy_task(TaskStart *start, GError **error)
 {
     task_start_set_object(start, "", backup_copy_params(start->params).to, "");
+    backup_site_prepare_copy(start);
+
     const char *site = backup_copy_params(start->params).site;
     if (!site) {
         json_object_update_new(start->params, backup_claims_read(start->agent, NULL));

@@ -33,6 +33,7 @@ agent_sources += files(
   'recovery/mark.c',
   'restore.c',
   'recovery/resettle.c',
+  'recovery/site_namespaces.c',
   'restore_all.c',
   'firewall_rules.c',
   'run.c',

@@ -3,6 +3,7 @@
 #include "agent/backup/foreign.h"
 #include "agent/backup/halt.h"
 #include "agent/backup/hook.h"
+#include "agent/backup/recovery/site_namespaces.h"
 #include "agent/backup/selection.h"
 #include "agent/backup/settings.h"
 #include "agent/backup/storage.h"
@@ -258,6 +259,7 @@ static gboolean back_up_to_store(const TaskRequest *request, BackupStore *store,
         .thaw_later = backup_task_submit_guest_thaw,
         .add_last = add_proxmox_config,
         .on_pause = on_backup_pause_or_resume,
+        .every_disk = params.every_disk,
         .exclude_disks = params.exclude_disks,
         .exclude_paths = params.exclude_paths,
         .usual_disks = extras.usual_disks,
@@ -445,6 +447,8 @@ static gboolean run_backup(const TaskRequest *request, const Job *job, json_t **
         backup_task_storages(request), params.storage, params.format, TRUE, error);
     if (!store)
         return FALSE;
+    if (!backup_site_check_group(request->params, store, group, error))
+        return FALSE;
     if (!request_lock(store, params.lock_days, error))
         return FALSE;
 
@@ -598,11 +602,11 @@ static void keep_only(json_t *words, WireStrings kept)
 static void find_usual_exclusions(const TaskStart *start, const json_t *jobs, json_t *disks,
                                   json_t *paths)
 {
-    const gboolean is_of_job = is_started_by_job(start);
+    const BackupRunParams params = backup_run_params(start->params);
+    const gboolean is_of_job = is_started_by_job(start) || params.site;
     if (!is_of_job && json_array_size(jobs) == 0)
         return;
 
-    const BackupRunParams params = backup_run_params(start->params);
     STRINGS_EACH (disk, params.exclude_disks)
         wire_array_add(disks, disk);
     STRINGS_EACH (pattern, params.exclude_paths)
@@ -621,6 +625,9 @@ static gboolean add_backup_task_params(TaskStart *start, GError **error)
 {
     if (!guest_check_driver_responds(guest_of_task(start), error))
         return FALSE;
+    if (!backup_site_prepare_run(start, error))
+        return FALSE;
+
     g_autofree char *identity =
         guest_identity_dup_for_backup(start->agent->guests, guest_of_task(start)->number);
     g_autoptr(json_t) document = guest_gather_facts(start->agent, guest_of_task(start));

@@ -4,6 +4,7 @@
 #include "agent/backup/storage.h"
 #include "agent/site/ledger.h"
 #include "agent/storage/catalog.h"
+#include "backend/backup/name.h"
 #include "backend/wire/params/site.h"
 
 enum { DEADLINE = 140000 /* ms */, OPENED_MAX = 20 };
@@ -146,30 +147,62 @@ static json_t *examine(const Search *search, const Backup *backup, gint64 genera
     return site_found_json(&found);
 }
 
+/* A person chooses a partial backup by giving its very time. */
+static gboolean needs_choice(const Search *search, const Backup *backup)
+{
+    if (!backup_is_partial(backup->manifest))
+        return FALSE;
+    return backup->time != search->wanted.before &&
+           g_strcmp0(backup->name, search->wanted.source) != 0;
+}
+
+/* whole: the time of the newest whole backup, or 0. */
+static json_t *describe_choice(gint64 partial, gint64 whole)
+{
+    char time[BACKUP_TIME_LENGTH + 1];
+    g_autoptr(GString) text = g_string_new(NULL);
+    backup_time_format(partial, time);
+    g_string_printf(text, "its newest backup is partial: choose that with --at %s", time);
+
+    backup_time_format(whole, time);
+    if (whole)
+        g_string_append_printf(text, ", or the last whole one with --at %s", time);
+    return site_found_json(&(SiteFound){.failure = text->str});
+}
+
 /* only: a backup's name, or NULL for the newest of that generation. */
 static json_t *search_group(Search *search, const char *group, gint64 generation,
                             const char *only)
 {
     g_autoptr(GPtrArray) candidates = list_candidates(search, group);
     guint opened = 0;
+    gint64 partial = 0; /* the time of the newest backup, if that needs a choice */
 
     PTR_EACH (const Backup, backup, candidates) {
         if (only && !g_str_equal(backup->name, only))
             continue;
         if (search->wanted.before && backup->time > search->wanted.before)
             continue;
+        if (partial && needs_choice(search, backup))
+            continue;
         if (opened++ == OPENED_MAX)
             break;
 
         g_autoptr(GError) failure = NULL;
-        json_t *found = examine(search, backup, generation, &failure);
-        if (found)
-            return found;
+        g_autoptr(json_t) found = examine(search, backup, generation, &failure);
         if (failure)
             wire_array_add_printf(search->warnings, "the backup %s cannot be used: %s",
                                   backup->name, failure->message);
+        if (!found)
+            continue;
+
+        if (partial)
+            return describe_choice(partial, backup->time);
+        if (!needs_choice(search, backup))
+            return g_steal_pointer(&found);
+        partial = backup->time;
     }
-    return NULL;
+    return partial ? describe_choice(partial, 0) : NULL;
 }
 
 static json_t *describe_failure(const Search *search)

@@ -2,7 +2,8 @@
  *
  * That is the newest good one that is signed, and whose mark has the guest's key and
  * generation. So whatever an original writes later is never chosen. If the owner has none yet,
- * it is the one that its generation began with. */
+ * it is the one that its generation began with. If the newest is partial, none is found, and
+ * the failure says how a person chooses. */
 #pragma once
 
 #include "agent/rpc/request.h"

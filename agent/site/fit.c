@@ -102,6 +102,17 @@ static void place_disk(const Fitting *self, const GuestDiskSpec *disk, SiteDiskS
                      wire_get_integer(self->space, config.name, 0) + bytes);
 }
 
+static void warn_of_disks_left(const Fitting *self)
+{
+    for (const GuestDiskSpec *disk = self->present->disks; disk; disk = disk->next)
+        if (disk->own && !disk->seed && disk->name && !guest_spec_disk(self->spec, disk->name))
+            wire_array_add_printf(
+                self->warnings,
+                "it returns without its original's disk %s, which is detached "
+                "and kept",
+                disk->name);
+}
+
 /* Leaves the spec with only what the node must have already. */
 static void place_disks(const Fitting *self)
 {
@@ -204,6 +215,8 @@ static json_t *fit_guest(const Order *order, const char *uuid, SiteFound found, 
                              .warnings = warnings,
                              .space = space};
     check_trust(&fitting);
+    if (present)
+        warn_of_disks_left(&fitting);
     place_disks(&fitting);
     connect_nics(&fitting);
     check_node(&fitting, cache);

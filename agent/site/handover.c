@@ -2,6 +2,7 @@
  *
  * It needs no journal. Each step is in the cluster's store, and if the task dies before it has
  * given the guest away, the agent withdraws the offer and starts the guest again (ledger.h). */
+#include "agent/guest/inventory/settings.h"
 #include "agent/guest/inventory/task_target.h"
 #include "agent/guest/recovery/site_marks.h"
 #include "agent/guest/rules/restoring.h"
@@ -13,6 +14,7 @@
 #include "agent/store/schedule_record.h"
 #include "agent/task/start.h"
 #include "backend/base/wait.h"
+#include "backend/guest/backup/own_data.h"
 #include "backend/wire/params/backup.h"
 #include "backend/wire/params/guest.h"
 #include "backend/wire/params/results.h"
@@ -20,7 +22,7 @@
 enum { ANSWER_SECONDS = 1800, RESTART_SECONDS = 120, POLL_US = 1000000, LOOK_US = 200000 };
 
 /* Parameters added by check_handover(). backup: those of the site's job. */
-#define ADDED(X) X(TEXT, id) X(TEXT, uuid) X(JSON, backup)
+#define ADDED(X) X(TEXT, id) X(TEXT, uuid) X(TEXT, native) X(JSON, backup)
 WIRE_STRUCT(Added, added, ADDED)
 
 typedef struct {
@@ -54,11 +56,39 @@ static gboolean check_state(const char *name, const char *state, GError **error)
                      name, state);
 }
 
-/* Returns the backup's name (g_free). warns: pass its warnings on. */
+static GuestSpec *read_spec(const Handover *self, GError **error)
+{
+    const GuestSettings settings = guest_task_settings_read(self->calls.request->settings);
+    return guest_driver_for_guest_id(self->guest.id)
+        ->get_spec(&settings, self->guest.native, TRUE, error);
+}
+
+/* Returns the guest's state (g_free), if a handover can take the guest as it is now. */
+static char *check_guest(const Handover *self, GError **error)
+{
+    g_autofree char *state = read_guest_state(self, error);
+    if (!state)
+        return NULL;
+    if (!check_state(self->name, state, error))
+        return NULL;
+
+    g_autoptr(GuestSpec) spec = read_spec(self, error);
+    if (!spec)
+        return NULL;
+    if (!guest_own_data_check(spec, g_str_equal(state, "running"), error))
+        return NULL;
+    return g_steal_pointer(&state);
+}
+
+/* Leaves nothing out, unlike the site's job. Returns the backup's name (g_free). warns: pass
+ * its warnings on. */
 static char *back_up(const Handover *self, gboolean warns, GError **error)
 {
     BackupRunParams params = backup_run_params(self->guest.backup);
     params.guest = self->guest.id;
+    params.every_disk = true;
+    params.exclude_disks = params.exclude_paths = (WireStrings){0};
+    params.given.exclude_disks = params.given.exclude_paths = false;
     params.mode = NULL;
     params.test = params.given.test = params.given.mode = false;
 
@@ -203,8 +233,8 @@ static gboolean await_arrival(const Handover *self, const char *backup, json_t *
 /* Returns the last backup's name (g_free), once the guest is stopped for good. */
 static char *take_last_backup(Handover *self, GError **error)
 {
-    g_autofree char *state = read_guest_state(self, error);
-    if (!state || !check_state(self->name, state, error))
+    g_autofree char *state = check_guest(self, error);
+    if (!state)
         return NULL;
 
     const SiteDetails details = {.restart = g_str_equal(state, "running")};
@@ -280,8 +310,21 @@ static gboolean run_plan(Handover *self, json_t **result, GError **error)
     if (!is_accepted)
         return wire_fail_prefix(error, "%s could not be handed over: ", self->name);
 
+    g_autoptr(GuestSpec) spec = read_spec(self, error);
+    if (!spec)
+        return FALSE;
+
     *result = json_pack("{s:[o]}", "remarks",
                         json_sprintf("site %s can take %s", self->calls.site, self->name));
+
+    const BackupRunParams job = backup_run_params(self->guest.backup);
+    g_autofree char *omitted =
+        guest_own_data_describe_excluded(spec, job.exclude_disks, job.exclude_paths);
+    if (*omitted)
+        wire_array_add_printf(json_object_get(*result, "remarks"),
+                              "the handover also takes what the site's job leaves out: %s. The "
+                              "room for that is checked then, before the guest stops",
+                              omitted);
     return TRUE;
 }
 
@@ -292,6 +335,10 @@ static gboolean run_handover(const TaskRequest *request, const Job *job, json_t 
                      .params = guest_handover_params(request->params),
                      .guest = added(request->params),
                      .name = request->name};
+    g_autofree char *guest_state = check_guest(&self, error);
+    if (!guest_state)
+        return wire_fail_prefix(error, "%s cannot be handed over: ", self.name);
+
     g_autoptr(json_t) state = site_call_exchange(&self.calls, error);
     if (!state)
         return FALSE;
@@ -302,12 +349,13 @@ static gboolean run_handover(const TaskRequest *request, const Job *job, json_t 
             self.calls.site);
 
     /* The other site judges by this one, and the last one then has little to add. */
-    g_autofree char *first = self.params.plan ? g_strdup("") : back_up(&self, FALSE, error);
-    if (!first)
+    g_autofree char *first = self.params.plan ? NULL : back_up(&self, FALSE, error);
+    if (!first && !self.params.plan)
         return FALSE;
 
     warn_of_snapshots(&self);
-    if (!site_take_step(&self.calls, "offer", self.guest.uuid, (SiteDetails){0}, error))
+    if (!site_take_step(&self.calls, "offer", self.guest.uuid, (SiteDetails){.backup = first},
+                        error))
         return FALSE;
     if (self.params.plan)
         return run_plan(&self, result, error);
@@ -365,9 +413,10 @@ static gboolean check_handover(TaskStart *start, GError **error)
     if (!check_state(name, guest_state_name(guest_state(guest)), error))
         return FALSE;
 
-    json_object_update_new(
-        start->params,
-        added_json(&(Added){.id = guest->id, .uuid = mark.uuid, .backup = backup}));
+    json_object_update_new(start->params, added_json(&(Added){.id = guest->id,
+                                                              .uuid = mark.uuid,
+                                                              .native = guest->summary->native,
+                                                              .backup = backup}));
     task_start_set_object(start, "", name, "");
     return TRUE;
 }

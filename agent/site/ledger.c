@@ -1,5 +1,6 @@
 #include "agent/site/ledger.h"
 
+#include "agent/backup/recovery/site_namespaces.h"
 #include "agent/cluster/cluster.h"
 #include "agent/core/test_guests.h"
 #include "agent/guest/inventory/documents_private.h"
@@ -126,7 +127,7 @@ static void begin_generation(SiteLedger *ledger, const char *uuid, SiteClaim bef
 
     site_ledger_set(ledger, uuid, "target", NULL);
     site_ledger_set(ledger, uuid, "new_name", NULL);
-    site_ledger_set(ledger, uuid, "seized", step == SITE_SEIZE ? json_true() : NULL);
+    site_ledger_set(ledger, uuid, "seized", step != SITE_READ ? json_true() : NULL);
     if (!other.json)
         return;
 
@@ -230,6 +231,7 @@ void site_ledger_end_task(SiteLedger *ledger, const char *uuid)
 
     site_ledger_set(ledger, uuid, "task", NULL);
     site_ledger_set(ledger, uuid, "node", NULL);
+    site_ledger_set(ledger, uuid, "offered", NULL);
     (void)site_ledger_advance(ledger, uuid, SITE_WITHDRAW);
     if (restarts)
         site_ledger_set_in_mark(ledger, uuid, "restart", json_true());
@@ -336,6 +338,9 @@ static void settle_guest(SiteLedger *ledger, const char *uuid)
     const gboolean lingers = claim.standing == SITE_AWAY && copy.running;
     site_ledger_set(ledger, uuid, "lingers", lingers ? json_true() : NULL);
 
+    const gboolean is_kept = claim.standing == SITE_GONE && copy.id;
+    site_ledger_set(ledger, uuid, "kept", is_kept ? json_true() : NULL);
+
     /* What is left of a first generation would only make the record grow. */
     const gboolean is_forgotten =
         claim.standing == SITE_GONE ||
@@ -352,6 +357,7 @@ void site_ledger_settle(SiteLedger *ledger)
 
     JSON_MEMBERS (uuid, unused, keys)
         settle_guest(ledger, uuid);
+    backup_site_update_older_jobs(ledger->agent->store, ledger->pairing);
 }
 
 /* ---- writing ---- */

@@ -18,6 +18,7 @@ agent_sources += files(
   'problems.c',
   'receive.c',
   'recover.c',
+  'roster.c',
   'steps.c',
   'survey.c',
   'views.c',

@@ -2,6 +2,7 @@
 
 #include "agent/backup/foreign.h"
 #include "agent/backup/job/jobs.h"
+#include "agent/backup/recovery/site_namespaces.h"
 #include "agent/backup/selection.h"
 #include "agent/backup/storage.h"
 #include "agent/cluster/cluster.h"
@@ -355,6 +356,21 @@ static gboolean continue_record(SiteLedger *ledger, const ClusterSiteAddParams *
     return TRUE;
 }
 
+static gboolean check_namespaces_unused(const SiteLedger *ledger, GError **error)
+{
+    g_autoptr(json_t) jobs =
+        backup_site_list_other_jobs(ledger->agent, ledger->site, ledger->pairing);
+    const char *job = json_string_value(json_array_get(jobs, 0));
+    if (!job)
+        return TRUE;
+    return wire_fail_field(
+        error, WIRE_ERROR_CONFLICT, "as",
+        "job %s writes into a namespace that would be a site's, where only "
+        "that site's job may: give it another with 'gantry backup job-set %s "
+        "--namespace', or choose other names for the sites",
+        job, job);
+}
+
 static StoreTransaction *build_addition(const Store *store, gpointer user, GError **error)
 {
     const Request *request = user;
@@ -369,6 +385,12 @@ static StoreTransaction *build_addition(const Store *store, gpointer user, GErro
 
     wire_set_string(ledger.pairing, "as", params.as);
     wire_set_string(ledger.pairing, "storage", params.storage);
+    if (site_exists(store, params.site))
+        return build_with_settings(request, &ledger, error);
+
+    if (!check_namespaces_unused(&ledger, error))
+        return NULL;
+    json_object_set_new(ledger.pairing, "older_jobs", json_object());
     return build_with_settings(request, &ledger, error);
 }
 

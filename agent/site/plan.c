@@ -3,6 +3,7 @@
 #include "agent/site/backups.h"
 #include "agent/site/fit.h"
 #include "agent/site/ledger.h"
+#include "agent/site/roster.h"
 #include "backend/backup/name.h"
 #include "backend/base/error.h"
 #include "backend/base/size.h"
@@ -69,73 +70,6 @@ static SiteFound get_found(const Plan *plan, const json_t *row)
     return site_found(json_object_get(plan->found, site_plan_item(row).uuid));
 }
 
-/* ---- the guests ---- */
-
-static gboolean is_called(const char *uuid, SiteEntry entry, const char *word)
-{
-    const char *slash = strchr(entry.id, '/');
-    return text_is_any(word, uuid, entry.name, entry.id) ||
-           (slash && g_str_equal(word, slash + 1));
-}
-
-static gboolean is_chosen(const Plan *plan, const char *uuid, SiteEntry entry, json_t *matched)
-{
-    gboolean chosen = plan->order->guests.count == 0;
-    STRINGS_EACH (word, plan->order->guests) {
-        if (!is_called(uuid, entry, word))
-            continue;
-
-        wire_set_boolean(matched, word, TRUE);
-        chosen = TRUE;
-    }
-    return chosen;
-}
-
-static void add_row(Plan *plan, const char *uuid, json_t *matched)
-{
-    const SiteEntry own = site_record_get_entry(plan->state.own, uuid);
-    const SiteEntry other = site_record_get_entry(plan->state.other, uuid);
-    SiteClaim claim = site_record_get_claim(plan->state.own, uuid);
-    const gboolean is_due = claim.standing == SITE_DUE;
-    const gboolean is_newer_here = is_due || own.generation > other.generation;
-    if (!site_claim_advance(&claim, site_record_get_claim(plan->state.other, uuid), SITE_SEIZE))
-        return;
-
-    const SiteEntry entry = other.json ? other : own;
-    if (!is_chosen(plan, uuid, entry, matched))
-        return;
-
-    const SitePlanItem row = {.uuid = uuid,
-                              .name = entry.name,
-                              .id = entry.id,
-                              .runs = is_newer_here ? own.runs : other.runs,
-                              .given.runs = true,
-                              .way = SITE_WAY_NONE};
-    json_t *json = site_plan_item_json(&row);
-    wire_set_integer(json, "generation", claim.generation);
-    wire_set_boolean(json, "due", is_due);
-    json_object_set_new(json, "obstacles", json_array());
-    json_object_set_new(json, "warnings", json_array());
-    g_ptr_array_add(plan->rows, json);
-}
-
-static gboolean list_guests(Plan *plan, GError **error)
-{
-    g_autoptr(json_t) keys = json_object(), matched = json_object();
-    json_object_update(keys, json_object_get(plan->state.own, "guests"));
-    json_object_update(keys, json_object_get(plan->state.other, "guests"));
-    JSON_MEMBERS (uuid, unused, keys)
-        add_row(plan, uuid, matched);
-
-    STRINGS_EACH (word, plan->order->guests)
-        if (!json_object_get(matched, word))
-            return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, "guests",
-                                   "site %s has no protected guest %s: see 'gantry cluster "
-                                   "site-show %s'",
-                                   plan->calls->site, word, plan->calls->site);
-    return TRUE;
-}
-
 /* ---- their backups ---- */
 
 static json_t *describe_wanted(const Plan *plan, const char *uuid)
@@ -145,7 +79,9 @@ static json_t *describe_wanted(const Plan *plan, const char *uuid)
     SiteWanted wanted = {.before = plan->order->before};
     g_autofree char *group = NULL;
 
-    if (site_standing_from_name(own.standing) == SITE_DUE) {
+    if (plan->order->backup) {
+        wanted.source = plan->order->backup;
+    } else if (site_standing_from_name(own.standing) == SITE_DUE) {
         wanted.source = own.backup;
         wanted.generation = own.generation - 1;
 
@@ -675,7 +611,10 @@ static gboolean fill_rows(Plan *plan, GError **error)
 
 json_t *site_plan_build(const SiteCalls *calls, const SitePlanOrder *order, GError **error)
 {
-    const SiteState state = site_state(order->state);
+    SiteState state = site_state(order->state);
+    g_autoptr(json_t) other = json_deep_copy(state.other);
+    state.other = other;
+
     g_auto(Plan) plan = {.calls = calls,
                          .order = order,
                          .state = state,
@@ -684,7 +623,7 @@ json_t *site_plan_build(const SiteCalls *calls, const SitePlanOrder *order, GErr
                          .found = json_object(),
                          .rooms = json_object(),
                          .absent = json_object()};
-    if (!list_guests(&plan, error))
+    if (!site_roster_list(calls, order, other, plan.rows, error))
         return NULL;
     if (plan.rows->len > 0 && !fill_rows(&plan, error))
         return NULL;

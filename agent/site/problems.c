@@ -1,5 +1,6 @@
 #include "agent/site/problems.h"
 
+#include "agent/backup/recovery/site_namespaces.h"
 #include "agent/store/document.h"
 #include "agent/store/paths.h"
 #include "agent/store/schedule_record.h"
@@ -225,30 +226,71 @@ static const char *explain_lack_of_protection(const SiteLedger *ledger, const ch
     return NULL;
 }
 
-static void check_copies(const SiteLedger *ledger, json_t *problems)
+static gboolean is_deleted_there(const SiteLedger *ledger, const char *uuid)
 {
-    g_auto(Group) unprotected = group_new(), originals = group_new();
-    const gboolean has_job = has_working_job(ledger);
+    const SiteEntry other = site_record_get_entry(ledger->other, uuid);
+    return site_standing_from_name(other.standing) == SITE_GONE &&
+           !site_entry_is_unprotected(other);
+}
+
+static void check_originals(const SiteLedger *ledger, json_t *problems)
+{
+    g_auto(Group) originals = group_new();
+    g_autofree char *advice = g_strdup_printf(
+        "deleted there, so this is its only copy: take it back with 'gantry cluster "
+        "site-recover %s --originals --guests NAME'",
+        ledger->site);
+    gboolean has_only_copies = FALSE;
 
     JSON_MEMBERS (uuid, json, ledger->copies) {
         const SiteCopy copy = site_copy(json);
         const SiteMark mark = site_mark(copy.mark);
+        if (!mark.superseded || g_strcmp0(mark.site, ledger->site) != 0)
+            continue;
+
+        const gboolean is_only_copy = is_deleted_there(ledger, uuid);
+        group_add(&originals, uuid, copy.name, is_only_copy ? advice : NULL);
+        has_only_copies |= is_only_copy;
+    }
+
+    report(problems, (SiteProblem){.code = "originals"}, &originals,
+           "site %s has recovered guests of this cluster. Their originals are held here, and "
+           "may have newer data than was restored there. Hand them back from there%s: %s",
+           ledger->site, has_only_copies ? ", if it still has them" : ", or delete them",
+           originals.text->str);
+}
+
+static void check_other_jobs(const SiteLedger *ledger, json_t *problems)
+{
+    g_auto(Group) jobs = group_new();
+    g_autoptr(json_t) names =
+        backup_site_list_other_jobs(ledger->agent, ledger->site, ledger->pairing);
+    STRINGS_EACH (name, wire_strings_from_json(names))
+        group_add(&jobs, name, name, NULL);
+
+    report(
+        problems, (SiteProblem){.code = "jobs"}, &jobs,
+        "other jobs are set to write into the namespaces of this site or of site %s, where a "
+        "recovery would take their backups for the site's. Give them another --namespace "
+        "with 'gantry backup job-set': %s",
+        ledger->site, jobs.text->str);
+}
+
+static void check_copies(const SiteLedger *ledger, json_t *problems)
+{
+    g_auto(Group) unprotected = group_new();
+    const gboolean has_job = has_working_job(ledger);
+
+    JSON_MEMBERS (uuid, json, ledger->copies) {
+        const SiteCopy copy = site_copy(json);
         const char *reason = explain_lack_of_protection(ledger, uuid, copy, has_job);
         if (reason)
             group_add(&unprotected, uuid, copy.name, reason);
-        if (mark.superseded && g_strcmp0(mark.site, ledger->site) == 0)
-            group_add(&originals, uuid, copy.name, NULL);
     }
 
     report(problems, (SiteProblem){.code = "unprotected", .method = "cluster.site_set"},
            &unprotected, "guests are not backed up for site %s. %s", ledger->site,
            unprotected.text->str);
-    report(
-        problems, (SiteProblem){.code = "originals"}, &originals,
-        "site %s has recovered guests of this cluster. Their originals are held here, and may "
-        "have newer data than was restored there. Hand them back from there, or delete them: "
-        "%s",
-        ledger->site, originals.text->str);
 }
 
 json_t *site_problems_list(const SiteLedger *ledger)
@@ -259,5 +301,7 @@ json_t *site_problems_list(const SiteLedger *ledger)
     check_conflicts(ledger, problems);
     check_survey(ledger, problems);
     check_copies(ledger, problems);
+    check_originals(ledger, problems);
+    check_other_jobs(ledger, problems);
     return problems;
 }

@@ -35,11 +35,12 @@ static void catch_up(const SiteCalls *calls, SitePairing pairing, const char *id
 static json_t *plan_guest(const SiteCalls *calls, const json_t *state, const char *uuid,
                           GError **error)
 {
-    catch_up(calls, site_pairing(site_state(state).pairing),
-             site_record_get_entry(site_state(state).other, uuid).id);
+    const SiteEntry offer = site_record_get_entry(site_state(state).other, uuid);
+    catch_up(calls, site_pairing(site_state(state).pairing), offer.id);
 
     g_autoptr(json_t) guests = json_pack("[s]", uuid);
-    const SitePlanOrder order = {.state = state, .guests = wire_strings_from_json(guests)};
+    const SitePlanOrder order = {
+        .state = state, .guests = wire_strings_from_json(guests), .backup = offer.offered};
     g_autoptr(json_t) rows = site_plan_build(calls, &order, error);
     return json_incref(json_array_get(rows, 0));
 }

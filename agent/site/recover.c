@@ -153,6 +153,9 @@ static gboolean claim_guests(const SiteCalls *calls, const json_t *rows,
         const SiteDetails details = {.backup = item.backup,
                                      .generation = extras.generation,
                                      .due = extras.due,
+                                     .revives = extras.revives,
+                                     .id = item.id,
+                                     .name = item.name,
                                      .originals = params->originals};
         if (is_taken(item.json, params->force))
             json_object_set_new(guests, item.uuid, site_details_json(&details));
@@ -231,7 +234,8 @@ static gboolean run_recovery(const TaskRequest *request, const Job *job, json_t 
 {
     const ClusterSiteRecoverParams params = cluster_site_recover_params(request->params);
     const SiteCalls calls = site_calls_for_task(request, job);
-    SitePlanOrder order = {.guests = params.guests, .originals = params.originals};
+    SitePlanOrder order = {
+        .guests = params.guests, .originals = params.originals, .force = params.force};
     if (!site_plan_parse_time(params.at, &order.before, error))
         return FALSE;
 

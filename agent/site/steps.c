@@ -56,6 +56,7 @@ static gboolean offer(const Step *step, GError **error)
     if (!advance(step, SITE_OFFER, error))
         return FALSE;
 
+    set(step, "offered", json_string(step->details.backup));
     take_for_task(step);
     return TRUE;
 }
@@ -128,13 +129,43 @@ static gboolean probe(const Step *step, GError **error)
     return TRUE;
 }
 
+static gboolean revive(const Step *step, GError **error)
+{
+    if (!advance(step, SITE_REVIVE, error))
+        return FALSE;
+    if (get_entry(step).generation != step->details.generation)
+        return fail_changed(step, error);
+
+    /* The other site's record may have forgotten the guest. */
+    set(step, "id", json_string(step->details.id));
+    set(step, "name", json_string(step->details.name));
+    return TRUE;
+}
+
+static gboolean claim(const Step *step, GError **error)
+{
+    if (step->details.revives)
+        return revive(step, error);
+
+    if (!check_plan_holds(step, step->details.due, error))
+        return FALSE;
+    return advance(step, SITE_SEIZE, error);
+}
+
+static gboolean check_has_original(const Step *step, GError **error)
+{
+    if (site_ledger_get_copy(step->ledger, step->uuid).defined)
+        return TRUE;
+    return wire_fail(error, WIRE_ERROR_STATE, "the original no longer exists");
+}
+
 static gboolean seize(const Step *step, GError **error)
 {
-    if (!check_plan_holds(step, step->details.due, error))
+    if (step->details.originals && !check_has_original(step, error))
         return FALSE;
 
     const SiteClaim before = site_record_get_claim(step->ledger->own, step->uuid);
-    if (!advance(step, SITE_SEIZE, error))
+    if (!claim(step, error))
         return FALSE;
 
     if (!step->details.due)
@@ -149,8 +180,8 @@ static gboolean seize(const Step *step, GError **error)
 
 static gboolean reinstate(const Step *step, GError **error)
 {
-    if (!site_ledger_get_copy(step->ledger, step->uuid).defined)
-        return wire_fail(error, WIRE_ERROR_STATE, "the original no longer exists");
+    if (!check_has_original(step, error))
+        return FALSE;
     if (site_record_get_claim(step->ledger->own, step->uuid).standing == SITE_HERE)
         return TRUE;
     if (!check_plan_holds(step, TRUE, error))

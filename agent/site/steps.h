@@ -14,13 +14,14 @@
 #include "backend/wire/struct.h"
 
 /* What a step needs to know of a guest. Most members go into its SiteEntry or SiteMark.
- * generation, due, arrived: as in the plan (plan.h), which must still hold. originals: the
- * recovery restores nothing. */
+ * generation, due, arrived, revives: as in the plan (plan.h), which must still hold. originals:
+ * the recovery restores nothing. */
 /* clang-format off */
 #define SITE_DETAILS(X)                                                                        \
     X(INTEGER, offer) X(STRINGS, obstacles) X(STRINGS, warnings) X(STRING, backup)             \
     X(STRING, target) X(STRING, new_name) X(JSON, autostart) X(STRING, failure)                \
-    X(BOOLEAN, restart) X(STRING, result) X(STRING, id) X(INTEGER, generation) X(BOOLEAN, due) X(BOOLEAN, arrived) X(BOOLEAN, originals)
+    X(BOOLEAN, restart) X(STRING, result) X(STRING, id) X(INTEGER, generation) X(BOOLEAN, due) X(BOOLEAN, arrived) X(BOOLEAN, originals) \
+    X(BOOLEAN, revives) X(STRING, name)
 /* clang-format on */
 WIRE_STRUCT(SiteDetails, site_details, SITE_DETAILS)
 

@@ -143,6 +143,8 @@ static const ProblemKind kinds[] = {
      .scope = PROBLEM_OF_CLUSTER},
     {"site/originals/", "has taken guests over", "hand them back, or delete",
      .scope = PROBLEM_OF_CLUSTER},
+    {"site/jobs/", "other jobs write into its namespace", "give them another",
+     .scope = PROBLEM_OF_CLUSTER},
     {"site/unprotected/", "guests are not protected", "see its settings",
      .scope = PROBLEM_OF_CLUSTER},
     {"schedule/*/stuck", "job is stuck", .scope = PROBLEM_OF_CLUSTER},

@@ -39,6 +39,7 @@ guest_sources = files(
   'backup/binds.c',
   'backup/boot_test.c',
   'backup/guard.c',
+  'backup/own_data.c',
   'backup/live.c',
   'backup/restore.c',
   'backup/snapshots.c',

@@ -200,6 +200,13 @@ static void detach_unreplicated_disks(GuestTransition *transition)
     }
 }
 
+/* A guest that has run at another site without the disk may have files in its place. */
+static gboolean has_returned_without(const GuestTransition *transition,
+                                     const GuestDiskSpec *disk)
+{
+    return transition->returns && !find_disk_in_same_slot(transition->spec, disk);
+}
+
 static void keep_or_warn_of_disks_not_backed_up(GuestTransition *transition,
                                                 GuestPartPolicy policy)
 {
@@ -212,9 +219,11 @@ static void keep_or_warn_of_disks_not_backed_up(GuestTransition *transition,
         if (!is_data_disk(disk) || !is_omitted_from_source(transition, disk))
             continue;
 
-        if (policy == GUEST_PART_KEPT)
+        const GuestPartPolicy fate =
+            has_returned_without(transition, disk) ? GUEST_PART_DROPPED : policy;
+        if (fate == GUEST_PART_KEPT)
             keep_disk_attached(transition, disk);
-        else if (policy == GUEST_PART_DROPPED && disk->source)
+        else if (fate == GUEST_PART_DROPPED && disk->source)
             wire_array_add_printf(
                 transition->warnings, "%s is not in the %s: its volume %s is detached and kept",
                 disk->name, backup_or_snapshot_noun(transition), disk->source);

@@ -115,11 +115,25 @@ static gboolean seize(SiteClaim *own, SiteClaim other)
     if (is_owner(*own) && !site_claims_conflict(*own, other))
         return FALSE;
 
-    /* A deleted guest is not revived. */
+    /* A deleted guest takes SITE_REVIVE. */
     const gint64 generation = MAX(own->generation, other.generation);
     if (other.standing == SITE_GONE && other.generation == generation)
         return FALSE;
     if (!is_owner(other) && generation <= 1)
+        return FALSE;
+
+    move(own, SITE_DUE, generation + 1);
+    return TRUE;
+}
+
+static gboolean revive(SiteClaim *own, SiteClaim other)
+{
+    if (is_owner(*own) || (other.standing != SITE_GONE && other.standing != SITE_UNKNOWN))
+        return FALSE;
+
+    /* A record forgets only a first generation. */
+    const gint64 generation = MAX(other.generation, 1);
+    if (own->generation > generation)
         return FALSE;
 
     move(own, SITE_DUE, generation + 1);
@@ -177,6 +191,8 @@ gboolean site_claim_advance(SiteClaim *own, SiteClaim other, SiteStep step)
         return move_if(is_handing_over(*own), own, SITE_HERE);
     case SITE_SEIZE:
         return seize(own, other);
+    case SITE_REVIVE:
+        return revive(own, other);
     case SITE_ARRIVE:
         return move_if(own->standing == SITE_DUE, own, SITE_HERE);
     }

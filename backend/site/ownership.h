@@ -49,6 +49,7 @@ typedef enum {
     SITE_GIVE,
     SITE_WITHDRAW,
     SITE_SEIZE,
+    SITE_REVIVE, /* seizes a guest that the other site has dropped or forgotten */
     SITE_ARRIVE,
 } SiteStep;
 

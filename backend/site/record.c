@@ -27,9 +27,25 @@ SiteClaim site_record_get_claim(const json_t *record, const char *uuid)
                        .agreed = entry.agreed};
 }
 
+/* Before 0.6.0 no record has `kept`, but each forgets a deleted guest's first generation. An
+ * entry of that generation with a backup was made up from that backup. */
+gboolean site_entry_is_unprotected(SiteEntry entry)
+{
+    if (site_standing_from_name(entry.standing) != SITE_GONE)
+        return FALSE;
+    return entry.kept || (entry.generation == 1 && !entry.backup);
+}
+
 gboolean site_record_has_group(const char *group)
 {
     return strstr(group, "/" GROUP) != NULL;
+}
+
+gboolean site_record_is_below(BackupStore *store, const char *prefix, const char *reader)
+{
+    g_autofree char *group = g_strconcat(prefix, GROUP, reader, NULL);
+    g_autoptr(GPtrArray) all = backup_list(store, group, NULL);
+    return all && all->len > 0;
 }
 
 static char *format_group(const char *writer, const char *reader)

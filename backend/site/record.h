@@ -31,21 +31,28 @@ WIRE_STRUCT(SiteRecord, site_record, SITE_RECORD)
  * obstacles, warnings: the answer to an offer.
  * task, node: the handover or arrival that is under way.
  * target, new_name: where an arrival restores it, and as what. failure: why that has failed.
- * lingers: the writer's original still runs. */
+ * lingers: the writer's original still runs. kept: it is gone from the pairing, but exists.
+ * offered: the backup that the other site shall judge an offer by. */
 #define SITE_ENTRY(X)                                                                          \
     X(INTEGER, generation) X(TEXT, standing) X(INTEGER, offer) X(BOOLEAN, agreed)              \
     X(TEXT, id) X(TEXT, name) X(BOOLEAN, runs) X(INTEGER, since) X(STRING, backup)             \
     X(BOOLEAN, seized) X(STRINGS, obstacles) X(STRINGS, warnings) X(STRING, task)              \
-    X(STRING, node) X(STRING, target) X(STRING, new_name) X(STRING, failure) X(BOOLEAN, lingers)
+    X(STRING, node) X(STRING, target) X(STRING, new_name) X(STRING, failure) X(BOOLEAN, lingers) \
+    X(BOOLEAN, kept) X(STRING, offered)
 /* clang-format on */
 WIRE_STRUCT(SiteEntry, site_entry, SITE_ENTRY)
 
 /* record may be NULL. A guest that it lacks has an empty entry, and no claim. */
 SiteEntry site_record_get_entry(const json_t *record, const char *uuid);
 SiteClaim site_record_get_claim(const json_t *record, const char *uuid);
+/* Whether the writer still has a guest that is gone from the pairing. */
+gboolean site_entry_is_unprotected(SiteEntry entry);
 
 /* Whether a backup group holds records. No retention or copy job touches those. */
 gboolean site_record_has_group(const char *group);
+/* Whether some site keeps its records for `reader` in the namespace whose groups begin with
+ * `prefix`. FALSE if the store cannot tell. */
+gboolean site_record_is_below(BackupStore *store, const char *prefix, const char *reader);
 
 /* Returns the name (g_free) of the writer's current record, or "" if it has none. Fails with
  * WIRE_ERROR_PARSE if one that may be newer is damaged. */

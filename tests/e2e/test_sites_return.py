@@ -126,7 +126,8 @@ def wrong_clock(lab):
         berlin.power_on()
         becomes("a site whose clock is a day ahead yields too", "original", lambda: berlin.guest("db")["site_state"])
         same("and has not started the guest", 1, starts(berlin, "db"))
-        stale = berlin.run("backup.run", guest="db", storage=berlin.storage, namespace=berlin.name)["backup"]
+        stale = berlin.run("backup.run", guest="db", storage=berlin.storage, namespace=berlin.name,
+                           site=paris.name)["backup"]
         berlin.sync()
         set_clock(berlin, None)
         berlin.lose_power()

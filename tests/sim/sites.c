@@ -234,6 +234,10 @@ static void delete_guest(Site *site)
     if (!is_current && site->copy.mark.state != MARK_ORIGINAL)
         return;
 
+    /* Nobody deletes the original that they are taking back. */
+    if (site->own.claim.standing == SITE_DUE && !site->own.backup)
+        return;
+
     site_trace(site, "deletes %s", is_current ? "the guest" : "the original");
     site->copy = (Copy){0};
     site->world->is_deleted |= is_current;
@@ -275,7 +279,8 @@ static void recover(Site *site)
     Random *random = &site->world->random;
     const gboolean originals = random_once_in(random, 3);
     const gboolean force = random_once_in(random, 3);
-    task_begin_recovery(site, originals, force);
+    const gboolean is_named = random_once_in(random, 2);
+    task_begin_recovery(site, originals, force, is_named);
 }
 
 static void act_by_hand(Site *site, const Weather *weather)
@@ -393,7 +398,7 @@ static void finish_by_hand(World *world, Site *owner)
 {
     if (owner->own.claim.standing == SITE_DUE && owner->own.seized) {
         stop_original(owner);
-        task_begin_recovery(owner, FALSE, FALSE);
+        task_begin_recovery(owner, !owner->own.backup, FALSE, FALSE);
         come_to_rest(world);
     }
 

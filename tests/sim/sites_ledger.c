@@ -101,7 +101,7 @@ static void begin_generation(Site *site, SiteClaim before, SiteStep step)
         return;
 
     own->has_target = false;
-    own->seized = step == SITE_SEIZE;
+    own->seized = step != SITE_READ;
     if (site->other.claim.standing == SITE_UNKNOWN)
         return;
 

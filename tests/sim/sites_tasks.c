@@ -139,10 +139,10 @@ static gboolean is_plan_current(const Site *site, const Row *row, gboolean due)
            MAX(site->own.claim.generation, site->other.claim.generation) + (due ? 0 : 1);
 }
 
-static void note_recovery(Site *site)
+static void note_recovery(Site *site, const Row *row)
 {
     World *world = site->world;
-    if (site->other.deleted_in == site->own.claim.generation - 1)
+    if (site->other.deleted_in == site->own.claim.generation - 1 && !row->revives)
         world_fail(world, REVIVED);
 
     world->is_forced = true;
@@ -152,14 +152,16 @@ static void note_recovery(Site *site)
 static gboolean seize(Site *site, Task *task)
 {
     const gboolean was_due = site->own.claim.standing == SITE_DUE;
+    if (task->originals && !site->copy.files)
+        return FALSE;
     if (!is_plan_current(site, &task->row, task->row.due))
         return FALSE;
-    if (!ledger_advance(site, SITE_SEIZE))
+    if (!ledger_advance(site, task->row.revives ? SITE_REVIVE : SITE_SEIZE))
         return FALSE;
 
     if (!was_due) {
         set_backup(site, task->row.backup);
-        note_recovery(site);
+        note_recovery(site, &task->row);
     }
     site->own.task = task->id;
     return TRUE;
@@ -289,13 +291,19 @@ static gboolean build_plan(const Site *site, Task *task)
     SiteClaim claim = own->claim, seen = other->claim;
     if (site->world->fault == FAULT_NO_TOMBSTONE && seen.standing == SITE_GONE)
         seen.standing = SITE_HERE;
-    if (!site_claim_advance(&claim, seen, SITE_SEIZE))
+
+    /* Only a guest that the record remembers as deleted; the search in backups is left out. */
+    const gboolean revives = task->is_named && seen.standing == SITE_GONE &&
+                             other->deleted_in == seen.generation &&
+                             own->claim.standing != SITE_DUE;
+    if (!site_claim_advance(&claim, seen, revives ? SITE_REVIVE : SITE_SEIZE))
         return FALSE;
 
     const gboolean due = own->claim.standing == SITE_DUE;
     const gboolean is_newer_here = due || own->claim.generation > other->claim.generation;
     task->row = (Row){.generation = claim.generation,
                       .due = due,
+                      .revives = revives,
                       .runs = is_newer_here ? own->runs : other->runs,
                       .is_blocked = is_still_arriving(site)};
 
@@ -464,9 +472,13 @@ static void plan_recovery(Site *site, Task *task)
     go_on_if(build_plan(site, task) && !task->row.is_blocked, task, claim_guest);
 }
 
-void task_begin_recovery(Site *site, gboolean originals, gboolean force)
+void task_begin_recovery(Site *site, gboolean originals, gboolean force, gboolean is_named)
 {
-    begin_task(site, (Task){.next = plan_recovery, .originals = originals, .force = force},
+    begin_task(site,
+               (Task){.next = plan_recovery,
+                      .originals = originals,
+                      .force = force,
+                      .is_named = is_named},
                originals ? "a recovery with originals" : "a recovery");
 }
 

@@ -95,7 +95,7 @@ typedef struct {
 typedef struct {
     gint64 generation;
     int backup;
-    bool due, runs, is_over, has_arrived, is_blocked, has_other_guest;
+    bool due, revives, runs, is_over, has_arrived, is_blocked, has_other_guest;
 } Row;
 
 typedef struct Site Site;
@@ -108,7 +108,7 @@ struct Task {
     Stage next, on_failure;
     int id, backup;
     gint64 offer;
-    bool is_handover, is_receiver, is_halted, was_running, originals, force;
+    bool is_handover, is_receiver, is_halted, was_running, originals, force, is_named;
     gint64 serial; /* of the record with a recovery's claim */
     Row row;
 };
@@ -200,7 +200,7 @@ void chores_run(Site *site);
 /* ---- sites_tasks.c ---- */
 
 void task_begin_handover(Site *site);
-void task_begin_recovery(Site *site, gboolean originals, gboolean force);
+void task_begin_recovery(Site *site, gboolean originals, gboolean force, gboolean is_named);
 /* Begins site.receive if that has something to do. */
 void monitor_receive(Site *site);
 void task_advance(Site *site, Task *task);

@@ -6,6 +6,7 @@
 #include "agent/backup/hook.h"
 #include "agent/backup/job/destination.h"
 #include "agent/backup/prune.h"
+#include "agent/backup/recovery/site_namespaces.h"
 #include "agent/backup/selection.h"
 #include "agent/backup/storage.h"
 #include "agent/cluster/cluster.h"
@@ -147,7 +148,12 @@ static json_t *extract_task_params(const Request *request, GError **error)
             error, WIRE_ERROR_STATE, "format",
             "storage %s encrypts its backups, and a vzdump archive can't be encrypted",
             storage);
-    return backup_all_params_json(&params);
+
+    const char *name = backup_job_set_params(request->params).name;
+    g_autoptr(json_t) given = backup_all_params_json(&params);
+    if (!backup_site_check_job(agent, name, given, error))
+        return NULL;
+    return g_steal_pointer(&given);
 }
 
 static StoreTransaction *build_backup_job_add_transaction(const Store *store, gpointer user,

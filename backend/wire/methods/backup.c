@@ -87,6 +87,10 @@ static const WireParameter run_parameters[] = {
     FULL,
     READING,
     EXTRAS,
+    {"every_disk", WIRE_TYPE_BOOLEAN, false, .admin = true, .label = "",
+     .help = "also save the disks whose backup is off"},
+    {"site", WIRE_TYPE_STRING, false, 1, 32, .admin = true, .label = "",
+     .help = "act as the job of this other site, with its storage and namespace"},
     END_OF_PARAMETERS};
 
 /* Parameters that select the guests a job backs up; see agent/backup/selection.h. */
