@@ -277,6 +277,7 @@ static json_t *query_storage_usage(const json_t *catalog, const char *name, GErr
     json_t *answer = json_pack(
         "{s:o,s:I,s:I,s:f}", "filesystem", wire_json_string_new(filesystem), "total",
         (json_int_t)space.total, "used", (json_int_t)space.used, "fullness", fullness);
+    json_object_set_new(answer, "metadata", json_real(space.metadata));
     measure_marker(json_object_get(catalog, name), driver, &storage, answer);
 
     g_autofree char *paths =

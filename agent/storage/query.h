@@ -7,7 +7,7 @@
  * storage gets no more queries until the old process has exited, so a hung storage costs one
  * process and delays nothing else.
  *
- *    measure  {filesystem, total, used, fullness}; a storage fault is an error.
+ *    measure  {filesystem, total, used, fullness, metadata}; a storage fault is an error.
  *             fullness is 0 if running full would stop no guests, or if the node's space
  *             alarm covers the storage's file system. A shared storage adds its
  *             `marker`, or `marker_error` if that is unreadable. If it has none, it gets one,

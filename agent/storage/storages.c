@@ -34,7 +34,8 @@
 /* clang-format off */
 #define MEASUREMENT(X)                                                                         \
     X(STRING, filesystem) X(STRING, marker) X(INTEGER, total) X(INTEGER, used)                 \
-    X(NUMBER, fullness) X(STRING, marker_error) X(BOOLEAN, marker_missing) X(STRING, paths)
+    X(NUMBER, fullness) X(STRING, marker_error) X(BOOLEAN, marker_missing) X(STRING, paths)  \
+    X(NUMBER, metadata)
 /* clang-format on */
 WIRE_STRUCT(Measurement, measurement_of, MEASUREMENT)
 
@@ -255,6 +256,23 @@ static void update_storage_full_alarm(const Agent *agent, Entry *entry,
         alarms_clear_by_key(agent->alarms, key);
 }
 
+static void update_metadata_alarm(const Agent *agent, const Entry *entry, double fullness)
+{
+    enum { CLEAR = 70, WARNING = 75, ERROR = 95 };
+    g_autofree char *key = g_strdup_printf("metadata/%s", entry->name);
+    const double percent = 100 * fullness;
+
+    if (percent >= WARNING)
+        alarms_raise(agent->alarms, percent >= ERROR ? EVENT_ERROR : EVENT_WARNING, key,
+                     entry->name,
+                     "the metadata of the volume group of storage %s on %s is %.0f%% full: "
+                     "snapshots, resizing and new disks fail when it fills up; delete "
+                     "snapshots, or move disks to another storage",
+                     entry->name, agent->node, percent);
+    else if (percent < CLEAR)
+        alarms_clear_by_key(agent->alarms, key);
+}
+
 /* ---- storages of the catalog ---- */
 
 /* Records the storage's error and passes it on to tasks, so that none blocks on the storage. */
@@ -378,8 +396,11 @@ static void publish_storage_usage(StorageTable *table, Entry *entry, const json_
                    .total = (guint64)measured.total,
                    .used = (guint64)measured.used});
     update_paths_alarm(table, entry, measured.paths);
-    if (answer)
-        update_storage_full_alarm(table->agent, entry, &measured);
+    if (!answer)
+        return;
+
+    update_storage_full_alarm(table->agent, entry, &measured);
+    update_metadata_alarm(table->agent, entry, measured.metadata);
 }
 
 static gpointer run_storage_query_in_worker(gpointer data, GError **error)
@@ -614,6 +635,7 @@ static gboolean unregister_removed_storages(StorageTable *table)
         clear_alarm(table, "silent", entry);
         clear_alarm(table, "storage", entry);
         clear_alarm(table, "full", entry);
+        clear_alarm(table, "metadata", entry);
         clear_alarm(table, "unverified", entry);
         clear_alarm(table, "san", entry);
         inventory_remove_object(table->agent->inventory, OBJECT_STORAGE, entry->name);

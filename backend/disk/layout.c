@@ -300,8 +300,13 @@ static gboolean lvm_check_can_create(const DiskLayout *layout, GError **error)
 static gboolean lvm_create_volume_group(const DiskLayout *layout, const Job *job,
                                         GError **error)
 {
+    gint64 smallest = G_MAXINT64;
+    WIRE_EACH (disk_item, disk, layout->disks)
+        smallest = MIN(smallest, disk.size);
+    g_autofree char *metadata = lvm_format_metadata_option((guint64)smallest);
+
     g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
-    g_strv_builder_add_many(builder, "vgcreate", layout->name, NULL);
+    g_strv_builder_add_many(builder, "vgcreate", metadata, layout->name, NULL);
     WIRE_EACH (disk_item, disk, layout->disks)
         g_strv_builder_add(builder, disk.path);
     g_auto(GStrv) argv = g_strv_builder_end(builder);

@@ -42,6 +42,7 @@ static const ProblemKind kinds[] = {
     {"vnet/", "virtual networks collide"},
     {"move-network", "not in the migration network", "give it an address there"},
     {"full/", "storage nearly full", "free some space", .scope = PROBLEM_OF_STORAGE},
+    {"metadata/", "LVM metadata nearly full", "delete snapshots", .scope = PROBLEM_OF_STORAGE},
     {"storage/", "storage unavailable", "check disk or server", .scope = PROBLEM_OF_STORAGE},
     {"silent/", "storage does not answer", "check disk or server", .scope = PROBLEM_OF_STORAGE},
     {"unverified/", "storage not verified", "check its mount"},
@@ -115,6 +116,7 @@ static const ProblemKind kinds[] = {
      .scope = PROBLEM_OF_STORAGE},
     {"needs/unknown/", "cannot be checked", "check its storage"},
     {"needs/stale/", "lost a directory", "reboot it"},
+    {"needs/discard/", "may damage its snapshots", "restart it"},
     {"needs/", "would fail to start", "provide what it lacks"},
     {"check/same-address", "address is used twice", "change one address"},
 

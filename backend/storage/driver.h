@@ -84,6 +84,8 @@ typedef struct {
     guint64 total, used; /* bytes */
     char *filesystem;    /* file system or other backing type; may be NULL */
     double fullness; /* used share (0 to 1) of a resource that may fill before bytes do; or 0 */
+    double
+        metadata; /* used share of an LVM group's metadata area, which no guest's write needs */
 } StorageUsage;
 
 typedef struct {

@@ -3,9 +3,9 @@ import contextlib
 import fcntl
 import json
 import os
-import re
 import subprocess
 import threading
+import xml.etree.ElementTree
 
 import kernel_lab
 import lib
@@ -36,9 +36,10 @@ def volume_size(lab, device):
     return int(lab.run("lvs", "--noheadings", "--units=b", "--nosuffix", "-o", "lv_size", device))
 
 
-def keeps_discarded(lab):
-    """Whether QEMU has discard-no-unref."""
-    return tuple(map(int, re.search(r"version (\d+)\.(\d+)", lab.run("qemu-img", "--version")).groups())) >= (8, 1)
+def has_discard(lab, guest, *options, node="node1"):
+    """Without the definitions in its snapshots."""
+    text = lab.run("virsh", "dumpxml", guest, *options, node=node)
+    return xml.etree.ElementTree.fromstring(text).find("devices/disk/driver[@discard='unmap']") is not None
 
 
 def qemu_io(lab, guest, *commands, node="node1"):
@@ -153,3 +154,17 @@ class ImageSite(volume_matrix.Site):
         self.must("guest.create", **VM, name=name, disk=size, storage=storage)
         guest = volume_matrix.Guest(self, name)
         return guest, guest.disks()[0]["where"]
+
+
+class LocalImageSite(ImageSite):
+    """Likewise, but on a sparse local disk, which is quicker and honours discards."""
+
+    def __init__(self, lab, size):
+        lab.run("modprobe", "dm-mod")
+        lab.start_libvirt()
+        lab.sh('mkfs.ext4 -q "$1" && mkdir -p /var/lib/gantry && mount "$1" /var/lib/gantry', lab.disk("512M"))
+        volume_matrix.Site.__init__(self, lab, lab.start_agent(),
+                                    lvm=dict(group="big", base=lab.disk(size), format="qcow2"))
+
+    def problem(self, key):
+        return next((one for one in self.rpc.call("alarm.list")["alarms"] if one["id"].startswith(key)), None)

@@ -12,7 +12,7 @@ import kernel_pair
 import lib
 from kernel_lab import SECRET, TARGET, lun
 from lib import becomes, done, holds, refused, same
-from lvm_images import CLUSTER, VM, Writer, damage, differences, keeps_discarded, lost_writes, qemu_io
+from lvm_images import CLUSTER, VM, Writer, damage, differences, has_discard, lost_writes, qemu_io
 from migration import NODES, Guest
 from volume_matrix import MIB
 
@@ -68,8 +68,7 @@ def take_snapshots(lab, vm):
     vm.snapshot("first")
     qemu_io(lab, "qcow2", "write -P 2 0 8M")
     vm.migrate("it migrates live with its snapshot")
-    same("and still keeps its discarded clusters, where QEMU can", keeps_discarded(lab),
-         "discard_no_unref='on'" in lab.run("virsh", "dumpxml", "qcow2", node="node2"))
+    same("and its discard stays without effect", False, has_discard(lab, "qcow2", node="node2"))
     vm.snapshot("second")
     task = vm.task("it gets one with memory", "guest.snapshot", name="memory", memory=True)
     holds("with a warning that only this node has that", "only this node", task["result"].get("warnings"))

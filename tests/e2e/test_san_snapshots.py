@@ -12,7 +12,7 @@ import uuid
 import kernel_lab
 import lib
 from lib import becomes, check, done, holds, refused, same
-from lvm_images import CLUSTER, VM, ImageSite, active, damage, differences, keeps_discarded, qemu_io, volume_size
+from lvm_images import CLUSTER, VM, ImageSite, active, damage, differences, has_discard, qemu_io, volume_size
 from volume_matrix import MIB, Guest
 
 # A boot sector that keeps writing itself to each cluster of a disk of 8 MiB, through the BIOS:
@@ -28,10 +28,6 @@ def formats(guest):
 
 def warnings(task):
     return (task.get("result") or {}).get("warnings") or []
-
-
-def has_discard(lab, guest):
-    return "discard='unmap'" in lab.virsh("dumpxml", guest)
 
 
 def opt_in(site):
@@ -70,16 +66,15 @@ def opt_in(site):
     holds("with a warning", "as a raw disk", warnings(task))
 
     site.must("guest.start", guest="web")
-    task = done("a running VM's disk becomes qcow2", rpc, "guest.disk_move", guest="web", disk="sda", storage="lvm",
-                format="qcow2")
-    holds("and loses its discard", "discard is now off", warnings(task))
+    done("a running VM's disk becomes qcow2", rpc, "guest.disk_move", guest="web", disk="sda", storage="lvm",
+         format="qcow2")
     same("with the guest's header as its data", [], differences(lab, guest.disks()[0]["where"], "-P 81 0 1"))
     for disk in "sdb", "sdc":
         site.must("guest.disk_detach", guest="web", disk=disk)
     site.must("guest.snapshot", guest="web", name="awake", memory=True)
     site.must("guest.save", guest="web")
     site.must("guest.start", guest="web")
-    check("which does not return with the VM from a hibernation", not has_discard(lab, "web"))
+    check("its discard does not return from a hibernation", not has_discard(lab, "web"))
     site.must("guest.rollback", guest="web", snapshot="awake")
     check("or from a snapshot's memory", not has_discard(lab, "web"))
     site.must("guest.stop", guest="web")
@@ -143,44 +138,6 @@ def discards(site):
     guest.delete()
 
 
-def chosen_discard(site):
-    lab = site.lab
-    guest, device = site.create(32 * MIB)
-    site.must("guest.disk_set", guest="web", disk="sda", discard=True)
-    site.must("guest.start", guest="web", paused=True)
-    is_safe = keeps_discarded(lab)
-    same("discard can be turned on, and keeps its clusters where QEMU can", (True, is_safe),
-         (has_discard(lab, "web"), "discard_no_unref='on'" in lab.virsh("dumpxml", "web")))
-
-    qemu_io(lab, "web", "write -P 1 0 32M")
-    site.must("guest.snapshot", guest="web", name="one")
-    large = volume_size(lab, device)
-    task = done("a snapshot of such a disk is deleted", site.rpc, "guest.snapshot_delete", guest="web", snapshot="one")
-    same("and only then is its volume reduced while it runs", ([], is_safe),
-         (warnings(task), volume_size(lab, device) < large))
-
-    qemu_io(lab, "web", "flush")
-    before = image_end(lab, device)
-    qemu_io(lab, "web", *(f"discard {at}M 64k" for at in range(16)), "discard 16M 16M", "flush")
-    same("the guest's discards work", [], differences(lab, device, "-P 0 16M 16M"))
-    qemu_io(lab, "web", "write -P 2 0 32M", "flush")
-    check("and then do not grow the image", not is_safe or image_end(lab, device) == before)
-
-    site.must("guest.disk_move", guest="web", disk="sda", storage="local", format="raw")
-    site.must("guest.stop", guest="web")
-    done("the VM starts again after the disk has become raw", site.rpc, "guest.start", guest="web", paused=True)
-    site.must("guest.stop", guest="web")
-    site.must("guest.clone", guest="web", name="twin", storage="lvm", format="qcow2")
-    check("a clone onto the storage has no discard", has_discard(lab, "web") and not has_discard(lab, "twin"))
-    Guest(site, "twin").delete()
-
-    backup = site.must("backup.run", guest="web", storage="local")["result"]["backup"]
-    site.must("backup.restore", backup=backup, storage="local", name="twin", to="lvm")
-    check("nor has a restored VM", not has_discard(lab, "twin"))
-    Guest(site, "twin").delete()
-    guest.delete()
-
-
 def without_agent(site):
     lab = site.lab
     guest, device = site.create(32 * MIB)
@@ -226,9 +183,7 @@ def full_group(site):
     site.must("guest.snapshot", guest="web", name="one")
     site.io(device, "qcow2", "write -P 2 0 16M")
     lab.run("lvcreate", "-qy", "-an", "-Zn", "--extents", "100%FREE", "--name", "filler", "big")
-    refused("a rollback that lacks room is refused", "storage", "needs", rpc, "guest.rollback", guest="web",
-            snapshot="one")
-    done("but the snapshot can be deleted in a full group", rpc, "guest.snapshot_delete", guest="web", snapshot="one")
+    done("a snapshot can be deleted in a full group", rpc, "guest.snapshot_delete", guest="web", snapshot="one")
     same("and the data stays", [], differences(lab, device, "-P 2 0 16M"))
     lab.run("lvremove", "-qy", "big/filler")
     guest.delete()
@@ -349,8 +304,8 @@ def backups_and_jobs(site):
 
 def test(lab):
     site = ImageSite(lab, 256, format="qcow2")
-    for part in kernel_lab.chosen(old_data, opt_in, discards, chosen_discard, without_agent, full_group, full_volume,
-                                  stale_cache, repair, first_start, backups_and_jobs):
+    for part in kernel_lab.chosen(old_data, opt_in, discards, without_agent, full_group, full_volume, stale_cache,
+                                  repair, first_start, backups_and_jobs):
         part(site)
     same("the group is empty again", [], site.leftovers("lvm"))
 

@@ -2,6 +2,7 @@
 
 #include "agent/core/alarms.h"
 #include "agent/core/inventory.h"
+#include "agent/guest/health/checks.h"
 #include "agent/guest/rules/obstacle.h"
 #include "backend/base/text.h"
 #include "backend/wire/message.h"
@@ -28,6 +29,7 @@ static const Effect *find_effect(const char *code)
         {.code = OBSTACLE_DOWN, .effect = "lost the network"},
         {.code = OBSTACLE_STALE, .effect = "lost a directory", .is_warning = TRUE},
         {.code = OBSTACLE_READ_ONLY, .effect = "cannot write"},
+        {.code = OBSTACLE_DISCARD, .effect = "may damage its snapshots"},
         {.code = OBSTACLE_INODES, .effect = "may fail to create files", .is_warning = TRUE},
         {.code = OBSTACLE_UNKNOWN,
          .effect = "cannot be checked",

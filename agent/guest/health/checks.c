@@ -239,6 +239,17 @@ static void check_disks(const GuestHealthProbe *probe, json_t *obstacles)
     }
 }
 
+static void check_discards(const GuestHealthProbe *probe, json_t *obstacles)
+{
+    for (const GuestDiskSpec *disk = probe->live->disks; disk; disk = disk->next)
+        if (disk->leaks_discards)
+            guest_obstacles_add(obstacles, OBSTACLE_DISCARD, probe->id,
+                                "restart it with 'gantry guest reboot --apply', and take new "
+                                "snapshots",
+                                "it runs with discard on %s, which is qcow2 on LVM",
+                                disk->name);
+}
+
 /* ---- bound directories ---- */
 
 static void check_binds(const GuestHealthProbe *probe, json_t *obstacles)
@@ -273,6 +284,7 @@ static const struct {
     {.run = check_start},
     {.run = check_ports, .while_running = TRUE},
     {.run = check_disks},
+    {.run = check_discards, .while_running = TRUE},
     {.run = check_binds, .while_running = TRUE},
 };
 

@@ -7,6 +7,9 @@
 
 #include "backend/guest/driver.h"
 
+/* The subject is a VM that runs with discard on qcow2 on LVM. */
+#define OBSTACLE_DISCARD "discard"
+
 /* All members are borrowed. */
 typedef struct {
     const char *id, *node;

@@ -92,6 +92,11 @@ static json_t *make_room_for_files(const GuestHealthProbe *probe, const char *fi
     return GUEST_REMEDY(probe, "guest.disk_move");
 }
 
+static json_t *restart(const GuestHealthProbe *probe, const char *guest)
+{
+    return GUEST_REMEDY(probe, "guest.reboot", "apply", "yes");
+}
+
 static const struct {
     const char *code;
     json_t *(*choose)(const GuestHealthProbe *probe, const char *subject);
@@ -107,6 +112,7 @@ static const struct {
     {.code = OBSTACLE_FILE, .choose = do_without_file},
     {.code = OBSTACLE_READ_ONLY, .choose = read_kernel_log},
     {.code = OBSTACLE_INODES, .choose = make_room_for_files},
+    {.code = OBSTACLE_DISCARD, .choose = restart},
 };
 
 json_t *guest_health_choose_remedy(const GuestHealthProbe *probe, GuestObstacle obstacle)

@@ -371,7 +371,7 @@ static gboolean create_disk_volume(GuestCreation *task, GuestSpec *spec, GuestDi
         job_warn(task->job, "the disk is a directory, not an image file, because its storage "
                             "can limit the size of directories");
     if (disk->discard && address->kind == STORAGE_AT_BLOCK && address->format == STORAGE_QCOW2)
-        job_log(task->job, "discard is off for the disk, so that it cannot outgrow its volume");
+        job_log(task->job, GUEST_DISCARD_WITHHELD);
     if (disk->format && address->format != volume.format)
         job_warn(task->job, "the disk's format is %s, not %s: its storage supports no other",
                  storage_format_to_string(address->format), disk->format);

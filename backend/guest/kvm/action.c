@@ -4,6 +4,7 @@
 #include "backend/guest/kvm/keys.h"
 #include "backend/guest/kvm/migration/migration.h"
 #include "backend/guest/kvm/observe/events.h"
+#include "backend/guest/kvm/snapshot/damage.h"
 #include "backend/guest/kvm/snapshot/lvm.h"
 #include "backend/guest/kvm/snapshot/snapshots.h"
 #include "backend/guest/kvm/spec/edit.h"
@@ -313,6 +314,9 @@ gboolean kvm_run_action(const GuestSettings *settings, const char *native, Guest
                                 .result = result};
     if (!kvm_action_open_domain(&action, error) || !kvm_action_check_state(&action, error))
         return FALSE;
+
+    if (which == GUEST_ACTION_SHUTDOWN || which == GUEST_ACTION_STOP)
+        kvm_damage_store_marks(&action);
 
     if (handlers[which](&action, &failure))
         return TRUE;

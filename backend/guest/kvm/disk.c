@@ -1,5 +1,6 @@
 #include "backend/guest/kvm/disk.h"
 
+#include "backend/guest/kvm/spec/discard.h"
 #include "backend/storage/credentials.h"
 #include "backend/storage/device.h"
 #include "backend/storage/drivers/lvm_active.h"
@@ -107,7 +108,7 @@ static void write_source(xmlNode *disk, const VolumeLocator *address)
                       storage_format_to_string(address->format));
 }
 
-static gboolean is_qcow2_in_device(const xmlNode *disk)
+gboolean kvm_disk_is_qcow2_in_device(const xmlNode *disk)
 {
     return kvm_xml_has_attribute(disk, "type", "block") &&
            g_strcmp0(kvm_xml_attribute_at(disk, "driver", "type"), "qcow2") == 0;
@@ -116,16 +117,15 @@ static gboolean is_qcow2_in_device(const xmlNode *disk)
 void kvm_disk_replace_source(xmlNode *disk, const VolumeLocator *address)
 {
     /* A migration's source writes the definition too, and does not know the target's groups. */
-    const gboolean was_in_device = is_qcow2_in_device(disk);
+    const gboolean was_in_device = kvm_disk_is_qcow2_in_device(disk);
     write_source(disk, address);
-    if (is_qcow2_in_device(disk) == was_in_device)
+    if (kvm_disk_is_qcow2_in_device(disk) == was_in_device)
         return;
 
-    xmlNode *driver = kvm_edit_ensure_element(disk, "driver");
     if (was_in_device)
-        kvm_edit_set_attr(driver, "discard_no_unref", NULL);
-    else if (kvm_xml_has_attribute(driver, "discard", "unmap"))
-        kvm_edit_set_attr(driver, "discard", "ignore");
+        kvm_edit_set_attr(kvm_edit_ensure_element(disk, "driver"), "discard_no_unref", NULL);
+    else
+        kvm_discard_withhold(disk);
 }
 
 xmlNode *kvm_disk_find(KvmXml *xml, const char *target)

@@ -12,9 +12,10 @@
 xmlNode *kvm_disk_find(KvmXml *xml, const char *target);
 /* Returns QEMU's alias for the disk of a running VM, borrowed, or NULL. */
 const char *kvm_disk_alias(KvmXml *live, const char *target);
-/* Replaces the disk's source and format. address NULL: the drive is empty. A disk that becomes
- * an LVM image loses its discard, by which it could outgrow its volume. */
+/* Replaces the disk's source and format. address NULL: the drive is empty. The discard of a
+ * disk that becomes an LVM image is withheld (spec/discard.h). */
 void kvm_disk_replace_source(xmlNode *disk, const VolumeLocator *address);
+gboolean kvm_disk_is_qcow2_in_device(const xmlNode *disk);
 /* Whether the <disk> is qcow2 in a volume of an lvm storage (storage/drivers/lvm_image.h). */
 gboolean kvm_disk_is_lvm_image(const xmlNode *disk);
 gboolean kvm_disks_have_lvm_image(const xmlNode *domain);

@@ -7,6 +7,7 @@
 #include "backend/guest/kvm/refs.h"
 #include "backend/guest/kvm/snapshot/lvm.h"
 #include "backend/guest/kvm/snapshot/snapshots.h"
+#include "backend/guest/kvm/spec/discard.h"
 
 #include "backend/base/error.h"
 #include "backend/base/size.h"
@@ -92,7 +93,10 @@ static json_t *describe_disk(const DomainDefinitions *subject, const GuestDiskSp
     guint64 size = where && !guest_refs_path_is_unresponsive(where)
                        ? get_disk_capacity(subject->domain, disk->name)
                        : 0;
-    return json_pack("{s:o,s:s,s:o,s:o,s:o,s:o,s:o,s:o*}", "disk",
+    const char *note = kvm_discard_is_withheld(kvm_disk_find(subject->saved, disk->name))
+                           ? GUEST_DISCARD_WITHHELD
+                           : NULL;
+    return json_pack("{s:s*,s:o,s:s,s:o,s:o,s:o,s:o,s:o,s:o*}", "note", note, "disk",
                      wire_json_string_new(disk->name), "kind", kind, "where",
                      wire_json_string_new(where), "format",
                      wire_json_string_new(where ? disk->format : NULL), "size",
@@ -280,7 +284,8 @@ static gboolean commit_overlay_offline(DomainDefinitions *subject, const char *n
     g_autoptr(GuestSpec) spec = kvm_spec_read(subject->saved);
     g_auto(VolumeLocator) below =
         kvm_resolve_disk_source(subject->connection, guest_spec_disk(spec, name));
-    if (!storage_device_acquire(below.path, error) || !qcow2_overlay_commit(overlay, error))
+    if (!storage_device_acquire(below.path, error) ||
+        !qcow2_overlay_commit(overlay, &below, error))
         return FALSE;
 
     if (!kvm_define_xml(subject->connection, subject->saved, 0))
@@ -512,32 +517,13 @@ static gboolean move_running_disk(DomainDefinitions *subject, const GuestSetting
     return TRUE;
 }
 
-/* See kvm_disk_replace_source(). subject has the definitions from before the move. */
-static void stop_discard(const DomainDefinitions *subject, const GuestDisk *disk,
-                         const VolumeLocator *to, const Job *job)
+/* libvirt gives the copy the options of the running disk. */
+static void stop_discard(const DomainDefinitions *subject, const char *name, const Job *job)
 {
-    const xmlNode *old = kvm_disk_find(live_or_saved_xml(subject), disk->name);
-    if (to->kind != STORAGE_AT_BLOCK || to->format != STORAGE_QCOW2)
-        return;
-    if (!text_is_any(kvm_xml_attribute_at(old, "driver", "discard"), "unmap"))
-        return;
-
-    /* On such a volume, only the user turns it on. An earlier move leaves it in the live XML.
-     */
-    const xmlNode *saved = kvm_disk_find(subject->saved, disk->name);
-    if (kvm_disk_is_lvm_image(old) &&
-        !text_is_any(kvm_xml_attribute_at(saved, "driver", "discard"), "ignore"))
-        return;
-
     g_autoptr(GError) failure = NULL;
-    if (disk->runs && !kvm_lvm_stop_discard(
-                          subject->domain, kvm_disk_alias(subject->live, disk->name), &failure))
+    if (!kvm_lvm_stop_discard(subject->domain, name, &failure))
         job_warn(job, "the disk %s could outgrow its volume until the VM is shut down: %s",
-                 disk->name, failure->message);
-    else
-        job_warn(job,
-                 "discard is now off for the disk %s, so that it cannot outgrow its volume",
-                 disk->name);
+                 name, failure->message);
 }
 
 static gboolean disks_move(const GuestSettings *settings, const char *native,
@@ -556,12 +542,16 @@ static gboolean disks_move(const GuestSettings *settings, const char *native,
     if (disk->runs && !move_running_disk(&subject, settings, disk, to, job, error))
         return FALSE;
 
-    stop_discard(&subject, disk, to, job);
+    if (disk->runs)
+        stop_discard(&subject, disk->name, job);
     kvm_checkpoints_delete(subject.domain);
     if (!redefine_disk(&subject, disk, to, error))
         return FALSE;
     if (!store_and_release_writes(&subject, error))
         return FALSE;
+
+    if (kvm_discard_is_withheld(kvm_disk_find(subject.saved, disk->name)))
+        job_log(job, "%s: " GUEST_DISCARD_WITHHELD, disk->name);
 
     return !disk->overlay ||
            delete_overlay_file_if_unused(subject.domain, disk->overlay, error);
@@ -616,6 +606,8 @@ static gboolean recover_live_disk_move(DomainDefinitions *subject, const char *n
     if (is_overlay_active_disk_source(subject->live, name, overlay) &&
         !commit_overlay_live(subject, name, error))
         return FALSE;
+
+    stop_discard(subject, name, NULL);
     return persist_live_disk_source(subject, name, error);
 }
 

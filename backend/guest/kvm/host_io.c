@@ -5,6 +5,7 @@
 #include "backend/base/text.h"
 #include "backend/guest/kvm/backup/live.h"
 #include "backend/guest/kvm/disk.h"
+#include "backend/guest/kvm/spec/discard.h"
 #include "backend/wire/compat.h"
 
 #include <errno.h>
@@ -46,16 +47,12 @@ static gboolean kernel_has_native_aio(void)
 
 KvmHostIo kvm_host_io_probe(KvmConnection *connection)
 {
-    enum { QEMU_KEEPS_DISCARDED = 8001000, LIBVIRT_KEEPS_DISCARDED = 9005000 };
-    unsigned long qemu = 0, libvirt = 0;
+    unsigned long qemu = 0;
     (void)virConnectGetVersion(connection, &qemu);
-    if (qemu >= QEMU_KEEPS_DISCARDED)
-        (void)virConnectGetLibVersion(connection, &libvirt);
 
     return (KvmHostIo){.io_uring = kernel_has_io_uring(),
                        .native = kernel_has_native_aio(),
-                       .iothreads = qemu / 1000000 >= KVM_QEMU_WITH_IOTHREADS,
-                       .keeps_discarded = libvirt >= LIBVIRT_KEEPS_DISCARDED};
+                       .iothreads = qemu / 1000000 >= KVM_QEMU_WITH_IOTHREADS};
 }
 
 /* ---- I/O modes ---- */
@@ -87,24 +84,6 @@ static const char *choose_mode(const xmlNode *disk, KvmHostIo host, const GPtrAr
     if (stays_file && host.io_uring && !is_on_smb(mounts, file))
         return "io_uring";
     return host.native ? "native" : NULL;
-}
-
-/* A disk that has become raw while its VM ran still has the setting, which libvirt refuses. */
-static gboolean fit_discards(xmlNode *domain, KvmHostIo host)
-{
-    gboolean changed = FALSE;
-    XML_EACH (disk, domain, "devices/disk") {
-        xmlNode *driver = kvm_edit_find_element(disk, "driver");
-        const gboolean is_image = kvm_disk_is_lvm_image(disk);
-        if (!is_image && !kvm_xml_has_attribute(driver, "type", "raw"))
-            continue;
-
-        const gboolean keeps = is_image && host.keeps_discarded &&
-                               kvm_xml_has_attribute(driver, "discard", "unmap");
-        changed |= keeps != kvm_xml_has_attribute(driver, "discard_no_unref", "on");
-        kvm_edit_set_attr(driver, "discard_no_unref", keeps ? "on" : NULL);
-    }
-    return changed;
 }
 
 static gboolean fit_chosen_modes(xmlNode *domain, KvmHostIo host)
@@ -139,7 +118,7 @@ static gboolean fit_chosen_modes(xmlNode *domain, KvmHostIo host)
 
 gboolean kvm_host_io_fit_modes(xmlNode *domain, KvmHostIo host)
 {
-    const gboolean changed = fit_discards(domain, host);
+    const gboolean changed = kvm_discard_fit(domain);
     return fit_chosen_modes(domain, host) || changed;
 }
 

@@ -19,8 +19,7 @@
 /* What a node offers to QEMU. */
 typedef struct {
     gboolean io_uring, native;
-    gboolean iothreads;       /* see KVM_QEMU_WITH_IOTHREADS */
-    gboolean keeps_discarded; /* QEMU and libvirt have discard_no_unref */
+    gboolean iothreads; /* see KVM_QEMU_WITH_IOTHREADS */
 } KvmHostIo;
 
 /* Yields the user's own settings, which suit any node and release. */
@@ -30,8 +29,8 @@ typedef struct {
 KvmHostIo kvm_host_io_probe(KvmConnection *connection);
 
 /* Chooses the I/O modes, which the guest cannot see. So this suits the XML of a running or
- * saved VM too. Touches no storage. Returns whether the XML has changed. In any VM, an LVM
- * image with discard keeps its discarded clusters if the node can do that. */
+ * saved VM too. Touches no storage. Returns whether the XML has changed. In any VM, it
+ * applies kvm_discard_fit(). */
 gboolean kvm_host_io_fit_modes(xmlNode *domain, KvmHostIo host);
 /* Like kvm_host_io_fit_modes(), and also adds or removes an automatic I/O thread. */
 gboolean kvm_host_io_fit_definition(xmlNode *domain, KvmHostIo host);

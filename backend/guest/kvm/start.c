@@ -5,9 +5,11 @@
 #include "backend/guest/kvm/disk.h"
 #include "backend/guest/kvm/host_io.h"
 #include "backend/guest/kvm/secure_boot.h"
+#include "backend/guest/kvm/snapshot/damage.h"
 #include "backend/guest/kvm/snapshot/lvm.h"
 #include "backend/guest/kvm/snapshot/snapshots.h"
 #include "backend/guest/kvm/spec/cpu.h"
+#include "backend/guest/kvm/spec/discard.h"
 #include "backend/guest/kvm/spec/pci.h"
 #include "backend/guest/kvm/vlans.h"
 #include "backend/guest/passthrough.h"
@@ -36,8 +38,7 @@ static gboolean apply_domain_xml_fixup(const KvmAction *action,
 static void fit_io_of_definition(const KvmAction *action)
 {
     g_autoptr(KvmXml) xml = kvm_domain_xml(action->domain, KVM_XML_EDITABLE, NULL);
-    if (!kvm_tuning_find_record(kvm_xml_root(xml)) &&
-        !kvm_disks_have_lvm_image(kvm_xml_root(xml)))
+    if (!kvm_tuning_find_record(kvm_xml_root(xml)))
         return;
     if (!kvm_host_io_fit_definition(kvm_xml_root(xml), kvm_host_io_probe(action->connection)))
         return;
@@ -47,23 +48,37 @@ static void fit_io_of_definition(const KvmAction *action)
                 action->name);
 }
 
-static void fit_io_of_saved_memory(const KvmAction *action)
+/* Unlike the other changes of a definition, this one must succeed. */
+static gboolean withhold_discards(const KvmAction *action, GError **error)
+{
+    g_autoptr(KvmXml) xml = kvm_domain_xml(action->domain, KVM_XML_EDITABLE, error);
+    if (!xml)
+        return FALSE;
+    if (!kvm_discard_fit(kvm_xml_root(xml)))
+        return TRUE;
+
+    if (!kvm_define_xml(action->connection, xml, 0))
+        return kvm_fail(error, "vm %s can't be started without discard on LVM", action->name);
+    return TRUE;
+}
+
+static gboolean fit_io_of_saved_memory(const KvmAction *action, GError **error)
 {
     g_autofree char *text =
         virDomainManagedSaveGetXMLDesc(action->domain, VIR_DOMAIN_SAVE_IMAGE_XML_SECURE);
     g_autoptr(KvmXml) xml = kvm_xml_parse_with_any_root(text);
-    g_autoptr(KvmXml) defined = kvm_domain_xml(action->domain, VIR_DOMAIN_XML_INACTIVE, NULL);
-    if (!xml || !defined)
-        return;
+    if (!xml)
+        return TRUE;
 
-    const gboolean loses_discard = kvm_lvm_carry_discard_off(xml, defined);
-    const gboolean has_other_modes =
-        kvm_host_io_fit_modes(kvm_xml_root(xml), kvm_host_io_probe(action->connection));
-    if (!loses_discard && !has_other_modes)
-        return;
+    const gboolean is_exposed = kvm_discard_exposes_any(kvm_xml_root(xml));
+    kvm_damage_store_marks_of_memory(action, kvm_xml_root(xml));
+    if (!kvm_host_io_fit_modes(kvm_xml_root(xml), kvm_host_io_probe(action->connection)))
+        return TRUE;
 
     g_autofree char *fitted = kvm_edit_serialize_xml(xml);
-    (void)virDomainManagedSaveDefineXML(action->domain, fitted, 0);
+    if (virDomainManagedSaveDefineXML(action->domain, fitted, 0) < 0 && is_exposed)
+        return kvm_fail(error, "vm %s can't be resumed without discard on LVM", action->name);
+    return TRUE;
 }
 
 /* libvirt's hook has already set the tags, unless libvirtd was started before Gantry was
@@ -112,9 +127,13 @@ static gboolean prepare_vlans_and_passthrough(const KvmAction *action, GError **
 gboolean kvm_start(const KvmAction *action, gboolean paused, GError **error)
 {
     g_autoptr(GError) failure = NULL;
+    if (!withhold_discards(action, error))
+        return FALSE;
+
     gboolean saved = virDomainHasManagedSaveImage(action->domain, 0) == 1;
     if (saved) {
-        fit_io_of_saved_memory(action);
+        if (!fit_io_of_saved_memory(action, error))
+            return FALSE;
         job_log(action->job, "restoring the saved memory of %s", action->name);
     } else {
         (void)apply_domain_xml_fixup(action, kvm_cpu_disable_svm_for_qemu64,

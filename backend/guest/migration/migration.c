@@ -160,7 +160,7 @@ WIRE_STRUCT(ObstacleForm, obstacle_form, OBSTACLE_FORM)
 #define VERDICT_FORM(X)                                                                        \
     X(JSON, obstacles) X(JSON, disks) X(BOOLEAN, streams) X(BOOLEAN, applications)             \
     X(BOOLEAN, io_uring) X(BOOLEAN, native_aio) X(BOOLEAN, no_iothreads)                       \
-    X(BOOLEAN, deletes_replica) X(BOOLEAN, keeps_discarded)
+    X(BOOLEAN, deletes_replica)
 WIRE_STRUCT(VerdictForm, verdict_form, VERDICT_FORM)
 /* clang-format on */
 
@@ -548,8 +548,7 @@ json_t *migration_verdict_json(const MigrationVerdict *verdict)
                                             .deletes_replica = verdict->deletes_replica,
                                             .io_uring = verdict->io.io_uring,
                                             .native_aio = verdict->io.native,
-                                            .no_iothreads = verdict->io.no_iothreads,
-                                            .keeps_discarded = verdict->io.keeps_discarded});
+                                            .no_iothreads = verdict->io.no_iothreads});
 }
 
 static gboolean read_disk_destination(MigrationVerdict *verdict, DestinationForm form)
@@ -590,8 +589,7 @@ MigrationVerdict *migration_verdict_parse(const json_t *json, GError **error)
     verdict->deletes_replica = form.deletes_replica;
     verdict->io = (MigrationTargetIo){.io_uring = form.io_uring,
                                       .native = form.native_aio,
-                                      .no_iothreads = form.no_iothreads,
-                                      .keeps_discarded = form.keeps_discarded};
+                                      .no_iothreads = form.no_iothreads};
 
     WIRE_EACH (obstacle_form, one, form.obstacles)
         migration_add_obstacle(verdict, WIRE_OR(one, fix, ""), "%s", WIRE_OR(one, text, "?"));

@@ -133,7 +133,7 @@ typedef struct {
 /* The disk I/O that suits a VM on the target node: see kvm/host_io.h. A node before 0.4.0 sends
  * none of this, and so gets only the user's own settings. */
 typedef struct {
-    gboolean io_uring, native, no_iothreads, keeps_discarded;
+    gboolean io_uring, native, no_iothreads;
 } MigrationTargetIo;
 
 typedef struct MigrationVerdict {

@@ -98,6 +98,20 @@ static void add_pending_change(json_t *list, const char *item, json_t *now, json
                                           "now", now, "next", next));
 }
 
+/* The setting stays on, but loses its effect. */
+static void add_ending_discards(json_t *list, const GuestSpec *running, const GuestSpec *saved)
+{
+    for (const GuestDiskSpec *disk = running->disks; disk; disk = disk->next) {
+        const GuestDiskSpec *next =
+            disk->leaks_discards ? guest_spec_disk(saved, disk->name) : NULL;
+        if (!next || !next->discard)
+            continue;
+
+        g_autofree char *item = g_strconcat(disk->name, ".discard", NULL);
+        add_pending_change(list, item, json_string("yes"), json_string("without effect"));
+    }
+}
+
 json_t *guest_pending_changes(const GuestSpec *running, const GuestSpec *saved)
 {
     g_autoptr(GArray) pairs = pair_running_and_saved_hardware(running, saved);
@@ -117,6 +131,8 @@ json_t *guest_pending_changes(const GuestSpec *running, const GuestSpec *saved)
                                    format_field_value(pair, field, pair->next));
         }
     }
+
+    add_ending_discards(list, running, saved);
     return list;
 }
 

@@ -36,6 +36,8 @@
     } given
 
 /* A VM's disk, CD drive or cloud-init seed; a container's root file system or mount point. */
+#define GUEST_DISCARD_WITHHELD "discard has no effect on qcow2 on LVM"
+
 typedef struct GuestDiskSpec {
     struct GuestDiskSpec *next;
     GUEST_SPEC_MEMBERS(SPEC_DISK_FIELDS);
@@ -51,6 +53,7 @@ typedef struct GuestDiskSpec {
     bool optional;         /* the guest may start even if this disk is missing */
     bool is_file;          /* a container's bind of one file, not of a directory */
     bool recursive;        /* a container's bind that has the mounts below its source too */
+    bool leaks_discards;   /* a running VM passes discards to this qcow2 image on LVM */
     gint64 boot_order;     /* 0: none */
     /* Size limit that the storage cannot enforce: see storage_reapply_size_limit(). Saved only
      * if `source` changes. */

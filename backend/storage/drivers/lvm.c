@@ -27,8 +27,9 @@
 #include <unistd.h>
 
 #define VOLUME_FIELDS "lv_name,lv_size,lv_attr,lv_tags"
-#define GROUP_FIELDS  "vg_size,vg_free,vg_extent_size,vg_uuid,vg_tags,vg_missing_pv_count"
-#define HINTS         "/run/lvm/hints"
+#define GROUP_FIELDS                                                                           \
+    "vg_size,vg_free,vg_extent_size,vg_uuid,vg_tags,vg_missing_pv_count," LVM_METADATA_FIELDS
+#define HINTS "/run/lvm/hints"
 
 enum { ZERO_PIECE = 1 << 28 /* bytes zeroed per call; a call cannot be interrupted */ };
 
@@ -166,7 +167,8 @@ static gboolean lvm_get_usage(const StorageConfig *storage, StorageUsage *usage,
 
     guint64 total = (guint64)lvm_row_field_as_number(group, "vg_size");
     *usage = (StorageUsage){.total = total,
-                            .used = total - (guint64)lvm_row_field_as_number(group, "vg_free")};
+                            .used = total - (guint64)lvm_row_field_as_number(group, "vg_free"),
+                            .metadata = lvm_row_metadata_fullness(group)};
     return TRUE;
 }
 
@@ -210,6 +212,18 @@ static char *lvm_find_path_problem(const StorageConfig *storage)
 
 /* ---- a new storage ---- */
 
+/* Returns 0 if the device cannot be opened, which vgcreate then reports. */
+static guint64 read_device_size(const char *path)
+{
+    g_auto(Descriptor) device = open(path, O_RDONLY | O_CLOEXEC);
+    if (device < 0)
+        return 0;
+
+    guint64 size = 0;
+    (void)ioctl(device, BLKGETSIZE64, &size);
+    return size;
+}
+
 /* Creates the volume group. A device with data is refused, because vgcreate prompts before it
  * overwrites a signature, and gets no answer. */
 static gboolean create_volume_group(const StorageConfig *storage, const char *base,
@@ -228,8 +242,9 @@ static gboolean create_volume_group(const StorageConfig *storage, const char *ba
         return FALSE;
 
     g_autofree char *link = lun_is_symlink_path(device) ? g_file_read_link(device, NULL) : NULL;
-    return LVM_CHANGE_GROUP(storage, error, "vgcreate", "--setautoactivation", "n", "--addtag",
-                            LVM_TAG, lvm_group_name(storage), link ? link : device);
+    g_autofree char *metadata = lvm_format_metadata_option(read_device_size(device));
+    return LVM_CHANGE_GROUP(storage, error, "vgcreate", metadata, "--setautoactivation", "n",
+                            "--addtag", LVM_TAG, lvm_group_name(storage), link ? link : device);
 }
 
 /* Records the VG as a storage only after the checks, since the node itself may be using it. */

@@ -30,6 +30,9 @@ enum {
     SPARE = 16,
     /* The part of a disk that its guest may allocate while a snapshot is being prepared. */
     SLACK_DIVISOR = 64,
+    /* The part by which a volume with snapshots grows at least. Each extension adds a segment
+     * to the group's metadata, which holds only some thousands. */
+    STEP_DIVISOR = 16,
 };
 
 static guint64 round_up(guint64 bytes, guint64 step)
@@ -66,7 +69,7 @@ static guint64 count_needed_bytes(Qcow2Space space)
     const guint64 allocatable = whole - MIN(space.owned, whole);
     const guint64 counts = round_up(allocatable / space.cluster * COUNT_ENTRY, space.cluster);
 
-    return space.end + allocatable + counts + RESERVE * space.cluster;
+    return MAX(space.filled + allocatable + counts, space.end) + RESERVE * space.cluster;
 }
 
 static guint64 choose_cluster_size(guint64 size)
@@ -80,7 +83,7 @@ static guint64 choose_cluster_size(guint64 size)
 guint64 lvm_image_first_volume_size(guint64 size)
 {
     const guint64 cluster = choose_cluster_size(size);
-    return count_needed_bytes((Qcow2Space){size, cluster, .end = SPARE * cluster});
+    return count_needed_bytes((Qcow2Space){size, cluster, .filled = SPARE * cluster});
 }
 
 /* No preallocation: a cluster that is allocated but not written would show its old data. */
@@ -174,6 +177,17 @@ static gboolean check_group_has_room(const Image *image, guint64 growth, GError 
         image->volume->storage.name, free, needed, image->volume->storage.name);
 }
 
+/* A step takes at most half of what the group can spare, as other volumes may need that. */
+static guint64 round_up_to_step(const Image *image, guint64 growth)
+{
+    if (image->space.snapshots == 0)
+        return growth;
+
+    const guint64 step =
+        MIN(image->present / STEP_DIVISOR, growth + (image->free - growth) / 2);
+    return MAX(growth, step / image->extent * image->extent);
+}
+
 static gboolean extend_volume(const Image *image, guint64 needed, GError **error)
 {
     const VolumeHandle *volume = image->volume;
@@ -184,7 +198,8 @@ static gboolean extend_volume(const Image *image, guint64 needed, GError **error
         return FALSE;
 
     g_autofree char *full = lvm_full_name(&volume->storage, volume->volume);
-    g_autofree char *size = g_strdup_printf("%" G_GUINT64_FORMAT "b", image->present + growth);
+    g_autofree char *size = g_strdup_printf("%" G_GUINT64_FORMAT "b",
+                                            image->present + round_up_to_step(image, growth));
     return LVM_CHANGE_GROUP(&volume->storage, error, "lvextend", "--size", size, full);
 }
 
@@ -224,17 +239,33 @@ static gboolean update_tag(const Image *image, GError **error)
 
 /* ---- before a change ---- */
 
-/* Returns what the image needs once all its clusters belong to a snapshot. */
-static gboolean count_needed_when_shared(const Image *image, const char *rollback,
-                                         guint64 *needed, GError **error)
+/* Returns what the image needs once all its clusters belong to a snapshot. That also covers a
+ * rollback to any of its snapshots, which frees all that the guest has allocated meanwhile. */
+static guint64 count_needed_for_snapshot(Qcow2Space space)
 {
-    Qcow2Space space = image->space;
-    if (rollback &&
-        !qcow2_snapshot_size(image->volume->address.path, rollback, &space.size, error))
+    space.size = space.largest;
+    space.owned = 0;
+    return count_needed_bytes(space) + space.size / SLACK_DIVISOR;
+}
+
+/* 0.5.0 reserved only for the disk's present size, so a larger snapshot may lack room. */
+static gboolean count_needed_for_rollback(const Image *image, const char *snapshot,
+                                          guint64 *needed, GError **error)
+{
+    const char *path = image->volume->address.path;
+    Qcow2Space space = {.cluster = image->space.cluster};
+    if (!qcow2_snapshot_size(path, snapshot, &space.size, error))
         return FALSE;
 
-    space.owned = 0;
-    *needed = count_needed_bytes(space) + space.size / SLACK_DIVISOR;
+    if (space.size <= image->space.size) {
+        *needed = 0;
+        return TRUE;
+    }
+
+    if (!qcow2_measure_snapshots(path, &space.filled, error))
+        return FALSE;
+
+    *needed = count_needed_bytes(space);
     return TRUE;
 }
 
@@ -252,25 +283,45 @@ static guint64 sum_growth_in_storage(const GArray *reservations, const char *sto
     return growth;
 }
 
-gboolean lvm_images_reserve(const GPtrArray *volumes, const char *rollback, GError **error)
+static GArray *plan_reservations(const GPtrArray *volumes, const char *rollback, GError **error)
 {
     g_autoptr(GArray) reservations = g_array_new(FALSE, FALSE, sizeof(Reservation));
     PTR_EACH (const VolumeHandle, volume, volumes) {
         Reservation one = {0};
         if (!read_own_image(volume, &one.image, error))
-            return FALSE;
-        if (!count_needed_when_shared(&one.image, rollback, &one.needed, error))
-            return FALSE;
+            return NULL;
+
+        if (!rollback)
+            one.needed = count_needed_for_snapshot(one.image.space);
+        else if (!count_needed_for_rollback(&one.image, rollback, &one.needed, error))
+            return NULL;
 
         g_array_append_val(reservations, one);
     }
 
-    ARRAY_EACH (const Reservation, one, reservations) {
-        const guint64 growth =
-            sum_growth_in_storage(reservations, one->image.volume->storage.name);
-        if (!check_group_has_room(&one->image, growth, error))
-            return FALSE;
+    ARRAY_EACH (Reservation, one, reservations) {
+        Image *image = &one->image;
+        const guint64 growth = sum_growth_in_storage(reservations, image->volume->storage.name);
+        if (!check_group_has_room(image, growth, error))
+            return NULL;
+
+        /* Its share, so that its step leaves room for the other volumes. */
+        image->free = count_growth(image, one->needed) + (image->free - growth) / volumes->len;
     }
+    return g_steal_pointer(&reservations);
+}
+
+gboolean lvm_images_check_room(const GPtrArray *volumes, const char *rollback, GError **error)
+{
+    g_autoptr(GArray) reservations = plan_reservations(volumes, rollback, error);
+    return reservations != NULL;
+}
+
+gboolean lvm_images_reserve(const GPtrArray *volumes, const char *rollback, GError **error)
+{
+    g_autoptr(GArray) reservations = plan_reservations(volumes, rollback, error);
+    if (!reservations)
+        return FALSE;
 
     ARRAY_EACH (const Reservation, one, reservations)
         if (!extend_volume(&one->image, one->needed, error))
@@ -409,7 +460,14 @@ gboolean lvm_image_roll_back(const VolumeHandle *volume, const char *snapshot, g
         return FALSE;
     if (!qcow2_roll_back(volume->address.path, snapshot, error))
         return FALSE;
-    return lvm_image_extend(volume, error);
+
+    Image image;
+    if (!read_own_image(volume, &image, error))
+        return FALSE;
+
+    /* At most for a gap that QEMU may skip, which is no reason to fail in a full group. */
+    (void)extend_volume(&image, count_needed_bytes(image.space), NULL);
+    return update_tag(&image, error);
 }
 
 gboolean lvm_image_snapshot_locate(const VolumeHandle *volume, const char *snapshot,

@@ -5,8 +5,9 @@
  *
  *    the image's end + what the guest can still allocate + a reserve for tables
  *
- * and a snapshot or rollback makes the whole disk allocatable again. The rule breaks only if
- * QEMU frees clusters on discard: it cannot always reuse the holes.
+ * and a snapshot makes the whole disk allocatable again. So does a rollback, which frees what
+ * was allocated since, and needs no more. The rule breaks only if QEMU frees clusters on
+ * discard: it cannot always reuse the holes. So no discard may reach the image.
  *
  * The tag gantry_qcow2=BYTES marks such a volume, and has the disk's size. The content is never
  * probed, as a guest can write any header into a raw disk. The volume is not zeroed, so only
@@ -31,8 +32,10 @@ gboolean lvm_image_create(const char *device, guint64 size, GError **error);
 
 /* Extends the volumes (VolumeHandle *) for a new snapshot, or else for a rollback to the one
  * that is named. Fails with WIRE_ERROR_STORAGE, before any change, if a group lacks the space.
- * A QEMU may have the images open, here and in the next three functions. */
+ * A QEMU may have the images open, here and in the next four functions. */
 gboolean lvm_images_reserve(const GPtrArray *volumes, const char *rollback, GError **error);
+/* Fails as lvm_images_reserve() would, but changes nothing. */
+gboolean lvm_images_check_room(const GPtrArray *volumes, const char *rollback, GError **error);
 /* Extends the volume for a disk that is about to grow to that size. */
 gboolean lvm_image_reserve_size(const VolumeHandle *volume, guint64 size, GError **error);
 /* Restores the rule, and the tag, after a change. Needs no lock if they hold. */

@@ -15,6 +15,8 @@
 /* The first match wins. */
 static const StorageToolError known[] = {
     {"nsufficient free space", WIRE_ERROR_STORAGE, "the volume group is full"},
+    {"exceeds maximum metadata size", WIRE_ERROR_STORAGE,
+     "the volume group's metadata is full: delete snapshots, or move disks to another storage"},
     {"duplicate", WIRE_ERROR_UNAVAILABLE,
      "LVM sees a disk of the volume group more than once: set up multipath for it"},
     {"Aborted wiping", WIRE_ERROR_STATE, NOT_BLANK},
@@ -101,6 +103,23 @@ const char *lvm_row_text(const json_t *row, const char *field)
 double lvm_row_field_as_number(const json_t *row, const char *field)
 {
     return g_ascii_strtod(lvm_row_text(row, field), NULL);
+}
+
+/* The area must hold the old metadata beside the new, so LVM counts only half of it. */
+double lvm_row_metadata_fullness(const json_t *row)
+{
+    const double usable = lvm_row_field_as_number(row, "vg_mda_size") / 2;
+    if (usable <= 0)
+        return 0;
+    return MAX(1 - lvm_row_field_as_number(row, "vg_mda_free") / usable, 0);
+}
+
+/* LVM's own 1 MiB holds about 4,500 segments, or 1,000 thin volumes. */
+char *lvm_format_metadata_option(guint64 size)
+{
+    enum { SHARE = 128, MEBIBYTES_MAX = 32 };
+    const guint64 mebibytes = CLAMP((size >> 20) / SHARE, 1, MEBIBYTES_MAX);
+    return g_strdup_printf("--metadatasize=%" G_GUINT64_FORMAT "m", mebibytes);
 }
 
 const char *lvm_group_name(const StorageConfig *storage)

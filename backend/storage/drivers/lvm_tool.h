@@ -34,6 +34,13 @@ const json_t *lvm_find_row(const json_t *rows, const char *volume);
 const char *lvm_row_text(const json_t *row, const char *field); /* "" if the field is missing */
 double lvm_row_field_as_number(const json_t *row, const char *field);
 
+/* Returns the used share (0 to 1) of a group's metadata area, from a row with these fields. */
+#define LVM_METADATA_FIELDS "vg_mda_size,vg_mda_free"
+double lvm_row_metadata_fullness(const json_t *row);
+/* Returns vgcreate's option (g_free) for the metadata area of a new group, which cannot grow
+ * later. size: of the group's smallest device, in bytes. */
+char *lvm_format_metadata_option(guint64 size);
+
 const char *lvm_group_name(const StorageConfig *storage);
 /* GROUP/VOLUME and /dev/GROUP/VOLUME. The caller frees them. */
 char *lvm_full_name(const StorageConfig *storage, const char *volume);

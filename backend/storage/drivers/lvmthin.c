@@ -49,7 +49,8 @@ static char *snapshot_name(const char *volume, const char *snapshot)
 static json_t *query_volume(const StorageConfig *storage, const char *name, GError **error)
 {
     g_autofree char *full = lvm_full_name(storage, name);
-    g_autoptr(json_t) rows = lvm_report(storage, "lvs", FIELDS, full, error);
+    g_autoptr(json_t) rows =
+        lvm_report(storage, "lvs", FIELDS "," LVM_METADATA_FIELDS, full, error);
     if (!rows)
         return NULL;
     return json_array_size(rows) ? json_incref(json_array_get(rows, 0)) : json_object();
@@ -83,7 +84,8 @@ static gboolean lvmthin_get_usage(const StorageConfig *storage, StorageUsage *us
     *usage = (StorageUsage){
         .total = (guint64)size,
         .used = (guint64)(size * data),
-        .fullness = MAX(data, lvm_row_field_as_number(row, "metadata_percent") / 100)};
+        .fullness = MAX(data, lvm_row_field_as_number(row, "metadata_percent") / 100),
+        .metadata = lvm_row_metadata_fullness(row)};
     return TRUE;
 }
 

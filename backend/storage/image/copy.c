@@ -4,6 +4,7 @@
 #include "backend/base/error_reason.h"
 #include "backend/base/io.h"
 #include "backend/base/program.h"
+#include "backend/base/text.h"
 #include "backend/storage/credentials.h"
 #include "backend/storage/device.h"
 #include "backend/storage/image/qcow2.h"
@@ -93,6 +94,10 @@ gboolean storage_copy_image(const StorageConfig *storage, const VolumeLocator *f
     g_autofree char *at = snapshot ? g_strdup_printf("snapshot.name=%s", snapshot) : NULL;
     g_autofree char *source = volume_locator_to_qemu_img_arg(from),
                     *target = volume_locator_to_qemu_img_arg(to);
+    if (kind != STORAGE_COPY_CREATE && to->kind == STORAGE_AT_BLOCK &&
+        to->format == STORAGE_QCOW2)
+        text_replace_owned(&target, qcow2_name_for_writing(to->path));
+
     g_autofree char *limit =
         g_strdup_printf("%" G_GUINT64_FORMAT, storage_config_get_write_limit(storage));
 

@@ -84,6 +84,7 @@ typedef struct {
     const char *wanted;  /* a snapshot's name, or NULL */
     guint64 wanted_size; /* the disk's size in that snapshot; 0 if it is not recorded */
     guint64 size;        /* the disk's current size */
+    guint64 largest;     /* of the sizes that the snapshots record */
     guint64 l1_offset;   /* of that snapshot's L1 table; 0 if there is no such snapshot */
     guint64 l1_count;
 } SnapshotTable;
@@ -113,10 +114,13 @@ static gboolean parse_snapshot_table(int file, SnapshotTable *table)
             table->l1_offset = bytes_get_be(entry, 8);
             table->l1_count = bytes_get_be(entry + 8, 4);
         }
-        if (g_strcmp0(name, table->wanted) == 0 && extra_length >= sizeof extra) {
+        if (extra_length >= sizeof extra) {
             if (!read_at(file, extra, sizeof extra, extra_at))
                 return FALSE;
-            table->wanted_size = bytes_get_be(extra + 8, 8);
+
+            table->largest = MAX(table->largest, bytes_get_be(extra + 8, 8));
+            if (g_strcmp0(name, table->wanted) == 0)
+                table->wanted_size = bytes_get_be(extra + 8, 8);
         }
 
         g_ptr_array_add(table->names, g_steal_pointer(&name));
@@ -300,7 +304,12 @@ GArray *qcow2_list_changes(const char *path, const char *snapshot, const char *o
 
 #define ENTRY_OFFSET G_GUINT64_CONSTANT(0x00fffffffffffe00)
 
-enum { OWNED_BIT = 0x80 /* of an entry's first byte */, REFCOUNT_ORDER_MAX = 6 };
+enum {
+    OWNED_BIT = 0x80, /* of an entry's first byte */
+    REFCOUNT_ORDER_MAX = 6,
+    /* QEMU allocates each write in one piece, and skips the rest of a gap that is too small. */
+    SKIPPED_MAX = 16 << 20,
+};
 
 static gboolean is_entry_owned(const Table *table, guint64 index)
 {
@@ -336,36 +345,101 @@ static gboolean measure_owned_clusters(int file, const guint8 *header, Qcow2Spac
     return TRUE;
 }
 
-/* Finds the last cluster with a reference count, and the last of the counts' own clusters. */
-static gboolean measure_counted_clusters(int file, const guint8 *header, Qcow2Space *space)
+/* Strays are the clusters that stay where they are when a rollback frees all around them: the
+ * blocks of reference counts, and the list of snapshots. */
+typedef struct {
+    Table blocks;
+    guint64 bits;   /* of one count */
+    GArray *strays; /* their offsets, in ascending order */
+} Counts;
+
+static void counts_clear(Counts *counts)
+{
+    table_clear(&counts->blocks);
+    g_clear_pointer(&counts->strays, g_array_unref);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(Counts, counts_clear)
+
+static int compare_offsets(gconstpointer a, gconstpointer b)
+{
+    const guint64 one = *(const guint64 *)a, other = *(const guint64 *)b;
+    return (one > other) - (one < other);
+}
+
+static gboolean read_counts(int file, const guint8 *header, Qcow2Space *space, Counts *counts)
 {
     const guint64 offset = bytes_get_be(header + 48, 8), order = bytes_get_be(header + 96, 4);
     if (order > REFCOUNT_ORDER_MAX)
         return FALSE;
 
-    g_auto(Table) table = {0};
     if (!read_table(file, offset, bytes_get_be(header + 56, 4) * space->cluster / ENTRY,
-                    &table))
+                    &counts->blocks))
         return FALSE;
-    space->end = MAX(space->end, offset + table.count * ENTRY);
+    space->end = MAX(space->end, offset + counts->blocks.count * ENTRY);
 
-    g_autofree guint8 *counts = g_malloc(space->cluster);
-    guint64 bytes = 0; /* of all the counts, up to the last one that is not 0 */
-    for (guint64 i = table.count; i-- > 0;) {
-        const guint64 block = table_get(&table, i) & ENTRY_OFFSET;
-        space->end = MAX(space->end, block + space->cluster);
-        if (!block || bytes)
-            continue;
-
-        if (!read_at(file, counts, space->cluster, block))
-            return FALSE;
-        for (guint64 length = space->cluster; length > 0 && !bytes; length--)
-            if (counts[length - 1])
-                bytes = i * space->cluster + length;
+    counts->bits = G_GUINT64_CONSTANT(1) << order;
+    counts->strays = g_array_new(FALSE, FALSE, sizeof(guint64));
+    for (guint64 i = 0; i < counts->blocks.count; i++) {
+        const guint64 block = table_get(&counts->blocks, i) & ENTRY_OFFSET;
+        if (block)
+            g_array_append_val(counts->strays, block);
     }
 
-    const guint64 bits = G_GUINT64_CONSTANT(1) << order;
-    space->end = MAX(space->end, (bytes * 8 + bits - 1) / bits * space->cluster);
+    const guint64 list = bytes_get_be(header + 64, 8);
+    g_array_append_val(counts->strays, list);
+    g_array_sort(counts->strays, compare_offsets);
+    return TRUE;
+}
+
+/* Counts that share a byte are all taken to be in use. */
+static gboolean is_counted(const guint8 *block, guint64 index, guint64 bits)
+{
+    return bytes_get_be(block + index * bits / 8, MAX(bits / 8, 1)) != 0;
+}
+
+/* Moves the end past the last cluster that has a reference count and is no stray. */
+static gboolean find_last_counted(int file, const Counts *counts, Qcow2Space *space)
+{
+    const guint64 per_block = space->cluster * 8 / counts->bits;
+    g_autofree guint8 *block = g_malloc(space->cluster);
+
+    for (guint64 i = counts->blocks.count; i-- > 0;) {
+        const guint64 at = table_get(&counts->blocks, i) & ENTRY_OFFSET;
+        if (!at)
+            continue;
+        if (!read_at(file, block, space->cluster, at))
+            return FALSE;
+
+        for (guint64 j = per_block; j-- > 0;) {
+            const guint64 offset = (i * per_block + j) * space->cluster;
+            if (!is_counted(block, j, counts->bits))
+                continue;
+            if (g_array_binary_search(counts->strays, &offset, compare_offsets, NULL))
+                continue;
+
+            space->end = MAX(space->end, offset + space->cluster);
+            return TRUE;
+        }
+    }
+    return TRUE;
+}
+
+static gboolean measure_counted_clusters(int file, const guint8 *header, Qcow2Space *space)
+{
+    g_auto(Counts) counts = {0};
+    if (!read_counts(file, header, space, &counts))
+        return FALSE;
+    if (!find_last_counted(file, &counts, space))
+        return FALSE;
+
+    space->filled = space->end;
+    ARRAY_EACH (const guint64, stray, counts.strays) {
+        if (*stray < space->end)
+            continue;
+
+        space->filled += MIN(*stray - space->end, SKIPPED_MAX) + space->cluster;
+        space->end = *stray + space->cluster;
+    }
     return TRUE;
 }
 
@@ -383,9 +457,21 @@ static gboolean measure_image(int file, Qcow2Space *space)
     if (space->cluster == 0)
         return FALSE;
 
+    g_autoptr(GPtrArray) names = g_ptr_array_new_with_free_func(g_free);
+    SnapshotTable table = {.names = names};
+    if (!parse_snapshot_table(file, &table))
+        return FALSE;
+    space->largest = MAX(space->size, table.largest);
+
     if (!measure_owned_clusters(file, header, space))
         return FALSE;
     return measure_counted_clusters(file, header, space);
+}
+
+static gboolean fail_to_read_tables(const char *path, GError **error)
+{
+    return wire_fail(error, WIRE_ERROR_PARSE,
+                     "the tables of %s can't be read: check it with 'qemu-img check'", path);
 }
 
 gboolean qcow2_measure(const char *path, Qcow2Space *space, GError **error)
@@ -396,15 +482,73 @@ gboolean qcow2_measure(const char *path, Qcow2Space *space, GError **error)
 
     Qcow2Space measured;
     if (!measure_image(file, &measured))
-        return wire_fail(error, WIRE_ERROR_PARSE,
-                         "the tables of %s can't be read: check it with 'qemu-img check'",
-                         path);
+        return fail_to_read_tables(path, error);
 
     *space = measured;
     return TRUE;
 }
 
+static gboolean measure_snapshot(int file, const char *snapshot, Qcow2Space *space)
+{
+    g_auto(Table) l1 = {0};
+    if (!read_l1_table(file, snapshot, &l1))
+        return FALSE;
+
+    for (guint64 i = 0; i < l1.count; i++) {
+        count_entry(&l1, i, space);
+
+        g_auto(Table) l2 = {0};
+        if (!read_table(file, table_get(&l1, i) & ENTRY_OFFSET, space->cluster / ENTRY, &l2))
+            return FALSE;
+        for (guint64 j = 0; j < l2.count; j++)
+            count_entry(&l2, j, space);
+    }
+    return TRUE;
+}
+
+gboolean qcow2_measure_snapshots(const char *path, guint64 *end, GError **error)
+{
+    g_autoptr(GPtrArray) names = qcow2_snapshots(path, error);
+    if (!names)
+        return FALSE;
+
+    g_auto(Descriptor) file = open_image(path);
+    if (file < 0)
+        return wire_fail_errno(error, WIRE_ERROR_FAILED, "%s can't be opened", path);
+
+    Qcow2Space space = {.cluster = read_cluster_size(file)};
+    PTR_EACH (const char, name, names)
+        if (!measure_snapshot(file, name, &space))
+            return fail_to_read_tables(path, error);
+
+    *end = space.end;
+    return TRUE;
+}
+
 /* ---- changing an image ---- */
+
+static gboolean is_device(const char *path)
+{
+    struct stat status;
+    return stat(path, &status) == 0 && S_ISBLK(status.st_mode);
+}
+
+static char *format_json_name(json_t *options)
+{
+    g_autofree char *text = json_dumps(options, JSON_COMPACT);
+    json_decref(options);
+    return g_strconcat("json:", text, NULL);
+}
+
+char *qcow2_name_for_writing(const char *path)
+{
+    if (!is_device(path))
+        return g_strdup(path);
+
+    return format_json_name(json_pack("{s:s,s:s,s:{s:s,s:o,s:s}}", "driver", "qcow2", "discard",
+                                      "ignore", "file", "driver", "host_device", "filename",
+                                      wire_json_string_new(path), "discard", "ignore"));
+}
 
 /* qemu-img may leave the file's end within a block. A VM's direct read of that block is short,
  * and QEMU 7.2 with io_uring can then hang for good, as in its next snapshot. */
@@ -424,7 +568,8 @@ static gboolean pad_to_whole_block(const char *path, GError **error)
 static gboolean run_snapshot_command(const char *option, const char *path, const char *snapshot,
                                      GError **error)
 {
-    if (!QEMU_IMG(SECONDS, NULL, error, "snapshot", "-q", option, snapshot, path))
+    g_autofree char *name = qcow2_name_for_writing(path);
+    if (!QEMU_IMG(SECONDS, NULL, error, "snapshot", "-q", option, snapshot, name))
         return FALSE;
     return pad_to_whole_block(path, error);
 }
@@ -474,8 +619,14 @@ gboolean qcow2_overlay_create(const char *path, const VolumeLocator *below, guin
                     storage_format_to_string(below->format), path, bytes);
 }
 
-gboolean qcow2_overlay_commit(const char *path, GError **error)
+gboolean qcow2_overlay_commit(const char *path, const VolumeLocator *below, GError **error)
 {
-    const char *argv[] = {"qemu-img", "commit", "-qd", "-f", "qcow2", path, NULL};
+    g_autofree char *name = NULL;
+    if (below->kind == STORAGE_AT_BLOCK && below->format == STORAGE_QCOW2)
+        name = format_json_name(json_pack("{s:s,s:{s:s,s:o}}", "discard", "ignore", "file",
+                                          "driver", "file", "filename",
+                                          wire_json_string_new(path)));
+
+    const char *argv[] = {"qemu-img", "commit", "-qd", "-f", "qcow2", name ? name : path, NULL};
     return program_run_with_progress(argv, NULL, "merging an overlay", error);
 }

@@ -85,8 +85,8 @@ FIELDS(guest_disk_fields, FIELD("disk", STRING, "its name", "DISK"),
        FIELD("size", INTEGER, "its size", "SIZE", AS_BYTES),
        FIELD("format", STRING, "its format", "FORMAT"), FIELD("bus", STRING, "its bus", "BUS"),
        FIELD("where", STRING, "its volume or path", "WHERE"),
-       FIELD("used", INTEGER, "the space that it occupies", "USED", AS_BYTES,
-             .since = "0.3.0"));
+       FIELD("used", INTEGER, "the space that it occupies", "USED", AS_BYTES, .since = "0.3.0"),
+       FIELD("note", STRING, "a setting that has no effect on it", "NOTE"));
 
 const WireMethod wire_methods_disk[] = {
     READ("guest.disks", PARAMETERS(GUEST), "a guest's disks and drives, and its unused volumes",

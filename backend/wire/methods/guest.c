@@ -190,7 +190,9 @@ FIELDS(snapshot_fields, FIELD("name", STRING, "its name", "SNAPSHOT"),
        FIELD("protected", BOOLEAN, "it cannot be deleted", "PROTECTED", AS_YES,
              .since = "0.4.0"),
        FIELD("admin_only", BOOLEAN, "only an admin lifts its protection", .since = "0.5.0"),
-       FIELD("expendable", BOOLEAN, "a migration may delete it"));
+       FIELD("expendable", BOOLEAN, "a migration may delete it"),
+       FIELD("possibly_damaged", BOOLEAN, "discards may have destroyed some of its data",
+             "POSSIBLY-DAMAGED", AS_YES));
 
 const WireMethod wire_methods_guest[] = {
     READ("guest.list", guest_list_parameters, "all guests", "guests",

@@ -207,6 +207,27 @@ static void assert_space(const char *path, guint64 owned, guint snapshots)
     g_assert_cmpuint(space.snapshots, ==, snapshots);
 }
 
+/* Each block of counts covers 32 MiB here, and stays behind in what a rollback frees. */
+static void test_qcow2_space_after_rollback(VolumeLocator *disk, gconstpointer unused)
+{
+    const char *path = disk->path;
+    const DiskTarget target = {disk, .has_data = TRUE};
+    disk->format = STORAGE_QCOW2;
+    g_assert_true(QEMU_IMG(600, NULL, NULL, "create", "-q", "-f", "qcow2", "-o",
+                           "cluster_size=16k,refcount_bits=64", path, "64M"));
+    g_assert_true(qcow2_snapshot_create(path, "empty", NULL));
+    fill(target, 0, 64 * MIB, 'a');
+    g_assert_true(qcow2_roll_back(path, "empty", NULL));
+
+    Qcow2Space space;
+    g_assert_true(qcow2_measure(path, &space, NULL));
+    g_assert_cmpuint(space.end, >=, 64 * MIB);
+    g_assert_cmpuint(space.filled, <, 33 * MIB);
+
+    fill(target, 0, 64 * MIB, 'b');
+    g_assert_cmpuint(read_checked_end(path), <=, space.filled + 64 * MIB);
+}
+
 /* With clusters of 4 KiB, each L2 table maps 2 MiB, and each block of counts 8 MiB. */
 static void test_qcow2_space(VolumeLocator *disk, gconstpointer unused)
 {
@@ -243,6 +264,8 @@ int main(int argc, char **argv)
     g_test_add("/disk/qcow2-changes", VolumeLocator, NULL, set_up, test_qcow2_changes,
                tear_down);
     g_test_add("/disk/qcow2-space", VolumeLocator, NULL, set_up, test_qcow2_space, tear_down);
+    g_test_add("/disk/qcow2-space-after-rollback", VolumeLocator, NULL, set_up,
+               test_qcow2_space_after_rollback, tear_down);
     g_test_add("/disk/copy", VolumeLocator, NULL, set_up, test_copy, tear_down);
     return g_test_run();
 }

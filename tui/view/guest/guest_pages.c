@@ -275,6 +275,9 @@ static void snapshots_to_rows(const ListPage *page, const json_t *answer, json_t
             wire_set_string_printf(row, "holds", "%s (protected%s)",
                                    wire_get_string(row, "holds", ""),
                                    snapshot.admin_only ? " by an admin" : "");
+        if (wire_get_boolean(row, "possibly_damaged", FALSE))
+            wire_set_string_printf(row, "holds", "%s (possibly damaged)",
+                                   wire_get_string(row, "holds", ""));
         if (snapshot.current)
             wire_set_string(row, "now", "runs on it");
     }

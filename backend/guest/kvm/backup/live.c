@@ -343,7 +343,9 @@ static gboolean merge_stopped(KvmDomain *domain, const LiveRecordDisk *disk, GEr
 
     if (!storage_device_acquire(disk->path, error))
         return FALSE;
-    if (has_overlay(saved, disk) && !qcow2_overlay_commit(disk->overlay, error))
+
+    g_auto(VolumeLocator) volume = live_record_get_volume(disk);
+    if (has_overlay(saved, disk) && !qcow2_overlay_commit(disk->overlay, &volume, error))
         return FALSE;
 
     return define_with_volume(domain, disk, error);

@@ -304,9 +304,7 @@ gboolean kvm_migration_check(const GuestSettings *settings, const MigrationOffer
     check_domain_conflicts(&check);
 
     const KvmHostIo host = kvm_host_io_probe(connection);
-    verdict->io = (MigrationTargetIo){.io_uring = host.io_uring,
-                                      .native = host.native,
-                                      .no_iothreads = !host.iothreads,
-                                      .keeps_discarded = host.keeps_discarded};
+    verdict->io = (MigrationTargetIo){
+        .io_uring = host.io_uring, .native = host.native, .no_iothreads = !host.iothreads};
     return TRUE;
 }

@@ -5,7 +5,6 @@
 #include "backend/guest/kvm/migration/migration.h"
 #include "backend/guest/kvm/observe/events.h"
 #include "backend/guest/kvm/observe/files.h"
-#include "backend/guest/kvm/snapshot/lvm.h"
 #include "backend/guest/kvm/spec/edit.h"
 
 enum { LOOK_US = 250000 };
@@ -151,16 +150,9 @@ static gboolean build_migration_params(MigrationThread *work, GError **error)
     if (!saved)
         return FALSE;
 
-    g_autoptr(KvmXml) now = kvm_xml_parse_with_any_root(live);
-    g_autoptr(KvmXml) next = kvm_xml_parse_with_any_root(saved);
-    if (kvm_lvm_carry_discard_off(now, next))
-        text_replace_owned(&live, kvm_edit_serialize_xml(now));
-
     const MigrationTargetIo io = move->verdict->io;
-    const KvmHostIo host = {.io_uring = io.io_uring,
-                            .native = io.native,
-                            .iothreads = !io.no_iothreads,
-                            .keeps_discarded = io.keeps_discarded};
+    const KvmHostIo host = {
+        .io_uring = io.io_uring, .native = io.native, .iothreads = !io.no_iothreads};
     kvm_host_io_fit_text(&live, kvm_host_io_fit_modes, host);
     kvm_host_io_fit_text(&saved, kvm_host_io_fit_definition, host);
 

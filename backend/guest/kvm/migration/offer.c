@@ -1,10 +1,14 @@
 /* Describes a domain for migration, and finds the obstacles on the source node. */
+#include "backend/base/text.h"
 #include "backend/guest/backup/live.h"
+#include "backend/guest/kvm/disk.h"
 #include "backend/guest/kvm/host_io.h"
 #include "backend/guest/kvm/image.h"
 #include "backend/guest/kvm/migration/migration.h"
 #include "backend/guest/kvm/refs.h"
+#include "backend/guest/kvm/snapshot/damage.h"
 #include "backend/guest/kvm/snapshot/snapshots.h"
+#include "backend/guest/kvm/spec/discard.h"
 #include "backend/guest/kvm/spec/spec.h"
 #include "backend/guest/passthrough.h"
 #include "backend/storage/handle.h"
@@ -261,6 +265,18 @@ static void read_host_facts(const OfferBuilder *work)
             kvm_migration_get_host_cpu_xml(work->connection, kvm_xml_root(work->xml));
 }
 
+/* Only this node knows which of the disks are LVM images, and how its QEMU has opened them. */
+static void withhold_discards(KvmDomain *domain, char **text)
+{
+    g_autoptr(KvmXml) xml = kvm_xml_parse_with_any_root(*text);
+    if (!kvm_disks_have_lvm_image(kvm_xml_root(xml)))
+        return;
+
+    (void)kvm_damage_carry_marks(domain, kvm_xml_root(xml));
+    (void)kvm_discard_fit(kvm_xml_root(xml));
+    text_replace_owned(text, kvm_edit_serialize_xml(xml));
+}
+
 static gboolean describe_domain_for_target_node(OfferBuilder *work, GError **error)
 {
     MigrationOffer *offer = work->offer;
@@ -282,6 +298,7 @@ static gboolean describe_domain_for_target_node(OfferBuilder *work, GError **err
         work->domain, secure | (offer->persistent ? VIR_DOMAIN_XML_INACTIVE : 0), error);
     if (!offer->definition)
         return FALSE;
+    withhold_discards(work->domain, &offer->definition);
     kvm_host_io_fit_text(&offer->definition, kvm_host_io_fit_definition, KVM_HOST_IO_UNKNOWN);
 
     const gboolean live = state.active && offer->mode == MIGRATION_LIVE;
@@ -290,6 +307,9 @@ static gboolean describe_domain_for_target_node(OfferBuilder *work, GError **err
             kvm_domain_xml_text(work->domain, secure | VIR_DOMAIN_XML_MIGRATABLE, error);
     if (live && !offer->live)
         return FALSE;
+    if (live)
+        withhold_discards(work->domain, &offer->live);
+
     work->xml = kvm_domain_xml(work->domain, live ? 0 : VIR_DOMAIN_XML_INACTIVE, error);
     return work->xml != NULL;
 }

@@ -1,8 +1,8 @@
 #include "backend/guest/kvm/snapshot/lvm.h"
 
-#include "backend/base/text.h"
 #include "backend/guest/kvm/disk.h"
 #include "backend/guest/kvm/monitor.h"
+#include "backend/guest/kvm/spec/discard.h"
 #include "backend/ha/keeper_client.h"
 #include "backend/storage/device.h"
 #include "backend/storage/drivers/lvm_image.h"
@@ -96,14 +96,25 @@ void kvm_lvm_prepare_resume(const KvmAction *action)
 
 /* ---- snapshots ---- */
 
-gboolean kvm_lvm_reserve(const GPtrArray *disks, const char *rollback, GError **error)
+static GPtrArray *list_images(const GPtrArray *disks)
 {
-    g_autoptr(GPtrArray) volumes = g_ptr_array_new();
+    GPtrArray *volumes = g_ptr_array_new();
     PTR_EACH (KvmSnapshotDisk, disk, disks)
         if (lvm_is_image(&disk->volume))
             g_ptr_array_add(volumes, &disk->volume);
+    return volumes;
+}
 
+gboolean kvm_lvm_reserve(const GPtrArray *disks, const char *rollback, GError **error)
+{
+    g_autoptr(GPtrArray) volumes = list_images(disks);
     return lvm_images_reserve(volumes, rollback, error);
+}
+
+gboolean kvm_lvm_check_rollback(const GPtrArray *disks, const char *tag, GError **error)
+{
+    g_autoptr(GPtrArray) volumes = list_images(disks);
+    return lvm_images_check_room(volumes, tag, error);
 }
 
 gboolean kvm_lvm_confirm(const GPtrArray *disks, GError **error)
@@ -144,12 +155,9 @@ static char *find_device_node(KvmDomain *domain, const char *image, GError **err
     return g_strdup(name);
 }
 
-typedef enum { DISCARD_OFF, DISCARD_KEEPS_CLUSTERS, DISCARD_FREES_CLUSTERS } Discard;
-
-/* libvirt has no setting for pass-discard-snapshot. QEMU resets each option that is left out.
- */
-static gboolean reopen_image(KvmDomain *domain, const char *alias, Discard discard,
-                             GError **error)
+/* Turns off the guest's discards, and those of a snapshot's deletion, for which libvirt has no
+ * setting. QEMU resets each option that is left out. */
+static gboolean reopen_without_discard(KvmDomain *domain, const char *alias, GError **error)
 {
     g_autoptr(json_t) drives = kvm_monitor_call(domain, "query-block", NULL, -1, error);
     if (!drives)
@@ -163,66 +171,44 @@ static gboolean reopen_image(KvmDomain *domain, const char *alias, Discard disca
 
     const json_t *cache = json_object_get(image, "cache");
     const char *zeroes = wire_get_string(image, "detect_zeroes", "off");
-    if (discard == DISCARD_OFF && g_str_equal(zeroes, "unmap"))
+    if (g_str_equal(zeroes, "unmap"))
         zeroes = "on";
 
-    json_t *options = json_pack("{s:s,s:s,s:s,s:n,s:s,s:s,s:b,s:{s:b,s:b}}", "driver", "qcow2",
-                                "node-name", name, "file", device, "backing", "discard",
-                                discard == DISCARD_OFF ? "ignore" : "unmap", "detect-zeroes",
-                                zeroes, "pass-discard-snapshot", FALSE, "cache", "direct",
-                                wire_get_boolean(cache, "direct", FALSE), "no-flush",
-                                wire_get_boolean(cache, "no-flush", FALSE));
-    if (discard == DISCARD_KEEPS_CLUSTERS)
-        wire_set_boolean(options, "discard-no-unref", TRUE);
+    json_t *options =
+        json_pack("{s:s,s:s,s:s,s:n,s:s,s:s,s:b,s:{s:b,s:b}}", "driver", "qcow2", "node-name",
+                  name, "file", device, "backing", "discard", "ignore", "detect-zeroes", zeroes,
+                  "pass-discard-snapshot", FALSE, "cache", "direct",
+                  wire_get_boolean(cache, "direct", FALSE), "no-flush",
+                  wire_get_boolean(cache, "no-flush", FALSE));
 
     return kvm_monitor_run(domain, "blockdev-reopen", json_pack("{s:[o]}", "options", options),
                            error);
 }
 
-/* A disk that has moved here while its VM ran has no discard, whatever the live XML says. */
-static Discard read_discard(const KvmAction *action, const KvmSnapshotDisk *disk)
+gboolean kvm_lvm_stop_discard(KvmDomain *domain, const char *target, GError **error)
 {
-    g_autoptr(KvmXml) live = kvm_domain_xml(action->domain, 0, NULL);
+    g_autoptr(KvmXml) live = kvm_domain_xml(domain, 0, error);
     if (!live)
-        return DISCARD_FREES_CLUSTERS;
+        return FALSE;
 
-    const xmlNode *driver =
-        kvm_xml_child(kvm_edit_find_element_by_attr(kvm_xml_root(live), "devices/disk", "alias",
-                                                    "name", disk->alias),
-                      "driver");
-    if (!kvm_xml_has_attribute(driver, "discard", "unmap"))
-        return DISCARD_OFF;
-    if (kvm_xml_has_attribute(driver, "discard_no_unref", "on"))
-        return DISCARD_KEEPS_CLUSTERS;
+    xmlNode *disk = kvm_disk_find(live, target);
+    if (!kvm_discard_is_exposed(disk))
+        return TRUE;
+    if (!reopen_without_discard(domain, kvm_disk_alias(live, target), error))
+        return FALSE;
 
-    g_autoptr(KvmXml) saved = kvm_domain_xml(action->domain, VIR_DOMAIN_XML_INACTIVE, NULL);
-    const char *next =
-        kvm_xml_attribute_at(kvm_disk_find(saved, disk->target), "driver", "discard");
-    return g_strcmp0(next, "ignore") == 0 ? DISCARD_OFF : DISCARD_FREES_CLUSTERS;
-}
+    /* libvirt adds the namespace. */
+    kvm_discard_withhold(disk);
+    g_autoptr(KvmXml) list = kvm_xml_parse_with_any_root("<discard/>");
+    XML_EACH (entry, kvm_discard_find_list(kvm_xml_root(live)), "disk")
+        (void)kvm_edit_add_element(kvm_xml_root(list), "disk", "dev",
+                                   kvm_xml_attribute(entry, "dev"), NULL);
 
-gboolean kvm_lvm_carry_discard_off(KvmXml *live, KvmXml *saved)
-{
-    gboolean changed = FALSE;
-    XML_EACH (disk, kvm_xml_root(live), "devices/disk") {
-        xmlNode *driver = kvm_xml_child(disk, "driver");
-        const xmlNode *next = kvm_disk_find(saved, kvm_xml_attribute_at(disk, "target", "dev"));
-        if (!kvm_disk_is_lvm_image(disk) || !kvm_xml_has_attribute(driver, "discard", "unmap"))
-            continue;
-        if (kvm_xml_has_attribute(driver, "discard_no_unref", "on"))
-            continue;
-        if (!text_is_any(kvm_xml_attribute_at(next, "driver", "discard"), "ignore"))
-            continue;
-
-        kvm_edit_set_attr(driver, "discard", "ignore");
-        changed = TRUE;
-    }
-    return changed;
-}
-
-gboolean kvm_lvm_stop_discard(KvmDomain *domain, const char *alias, GError **error)
-{
-    return reopen_image(domain, alias, DISCARD_OFF, error);
+    g_autofree char *text = kvm_edit_print_element(kvm_xml_root(list));
+    if (virDomainSetMetadata(domain, VIR_DOMAIN_METADATA_ELEMENT, text, "gantry",
+                             KVM_DISCARD_URI, VIR_DOMAIN_AFFECT_LIVE) < 0)
+        return kvm_domain_fail(error, domain, "cannot change the metadata of ", "");
+    return TRUE;
 }
 
 /* ---- deleting ---- */
@@ -237,7 +223,7 @@ void kvm_lvm_prepare_deletion(const KvmAction *action, const KvmSnapshotDisk *di
 
     /* QEMU would send the SAN one discard for each freed range, while the disk stands still. */
     g_autoptr(GError) failure = NULL;
-    if (!reopen_image(action->domain, disk->alias, read_discard(action, disk), &failure))
+    if (!reopen_without_discard(action->domain, disk->alias, &failure))
         job_warn(action->job, "the disk %s may stall during the deletion: %s", disk->target,
                  failure->message);
 }
@@ -247,14 +233,9 @@ void kvm_lvm_finish_deletion(const KvmAction *action, const KvmSnapshotDisk *dis
     if (!lvm_is_image(&disk->volume))
         return;
 
-    /* Then the volume is reduced at the next start. */
-    const Discard discard = read_discard(action, disk);
-    if (discard == DISCARD_FREES_CLUSTERS)
-        return;
-
     /* The definitions only say what QEMU should do. */
     g_autoptr(GError) failure = NULL;
-    if (!reopen_image(action->domain, disk->alias, discard, &failure)) {
+    if (!reopen_without_discard(action->domain, disk->alias, &failure)) {
         warn_not_fitted(action, disk->target, failure);
         return;
     }

@@ -14,6 +14,8 @@ void kvm_lvm_prepare_resume(const KvmAction *action);
 
 /* Extends the volumes before a snapshot, or before a rollback to the snapshot with that tag. */
 gboolean kvm_lvm_reserve(const GPtrArray *disks, const char *rollback, GError **error);
+/* Fails as kvm_lvm_reserve() would for that rollback, but changes nothing. */
+gboolean kvm_lvm_check_rollback(const GPtrArray *disks, const char *tag, GError **error);
 /* After a snapshot, covers what the guest has allocated since kvm_lvm_reserve(). */
 gboolean kvm_lvm_confirm(const GPtrArray *disks, GError **error);
 
@@ -21,11 +23,8 @@ gboolean kvm_lvm_confirm(const GPtrArray *disks, GError **error);
 void kvm_lvm_prepare_deletion(const KvmAction *action, const KvmSnapshotDisk *disk);
 void kvm_lvm_finish_deletion(const KvmAction *action, const KvmSnapshotDisk *disk);
 
-/* Turns off the discard of a running VM's disk that has moved into such a volume. */
-gboolean kvm_lvm_stop_discard(KvmDomain *domain, const char *alias, GError **error);
-/* The live XML does not show that. Corrects it by the saved one before another QEMU starts from
- * it, and returns whether it has changed. */
-gboolean kvm_lvm_carry_discard_off(KvmXml *live, KvmXml *saved);
+/* Withholds the discard of a running VM's disk, if that has moved into such a volume. */
+gboolean kvm_lvm_stop_discard(KvmDomain *domain, const char *target, GError **error);
 
 /* Whether one of the disks is on a shared group, and not open in this node's QEMU. */
 gboolean kvm_lvm_may_be_open_elsewhere(const GPtrArray *disks);

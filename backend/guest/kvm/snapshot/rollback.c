@@ -6,6 +6,7 @@
 #include "backend/guest/kvm/disk.h"
 #include "backend/guest/kvm/host_io.h"
 #include "backend/guest/kvm/snapshot/lvm.h"
+#include "backend/guest/kvm/spec/discard.h"
 #include "backend/guest/kvm/spec/spec.h"
 #include "backend/guest/kvm/vlans.h"
 #include "backend/guest/parts.h"
@@ -232,11 +233,6 @@ static char *build_save_image_xml(const SnapshotOp *work, const Plan *plan, cons
     kvm_spec_write(xml, saved, spec);
     follow_converted_volumes(xml, saved, plan->parts.spec);
 
-    g_autoptr(KvmXml) defined =
-        kvm_domain_xml(work->act->domain, VIR_DOMAIN_XML_INACTIVE, NULL);
-    if (defined)
-        (void)kvm_lvm_carry_discard_off(xml, defined);
-
     if (!kvm_libvirt_supports_vlans(work->act->connection))
         (void)kvm_vlans_move_to_metadata(kvm_xml_root(xml));
     (void)kvm_host_io_fit_modes(kvm_xml_root(xml), kvm_host_io_probe(work->act->connection));
@@ -322,6 +318,8 @@ static gboolean make_rollback_plan(SnapshotOp *work, gboolean old_settings, Plan
         return FALSE;
     if (!check_disks_unshared(work, error))
         return FALSE;
+    if (!kvm_lvm_check_rollback(work->disks, work->tag, error))
+        return FALSE;
 
     plan->present = kvm_domain_spec(work->act->domain, TRUE, error);
     if (!plan->present)
@@ -336,6 +334,12 @@ static gboolean make_rollback_plan(SnapshotOp *work, gboolean old_settings, Plan
                                     .old_settings = old_settings};
     guest_carry_over_or_drop_settings(&plan->parts);
 
+    if (kvm_xml_attribute(work->entry, KVM_SNAPSHOT_DAMAGED))
+        wire_array_add_printf(plan->parts.warnings,
+                              "the snapshot '%s' is possibly damaged, as the VM had discard on "
+                              "qcow2 on LVM: what the guest has trimmed or zeroed since may be "
+                              "lost in it. Prefer a backup, or check a clone of the snapshot",
+                              work->name);
     if (path_exists(nvram) && !snapshot_file_path(work, "nvram"))
         wire_array_add_printf(
             plan->parts.warnings,

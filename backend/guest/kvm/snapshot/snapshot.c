@@ -10,6 +10,7 @@
 #include "backend/guest/kvm/firmware.h"
 #include "backend/guest/kvm/monitor.h"
 #include "backend/guest/kvm/refs.h"
+#include "backend/guest/kvm/snapshot/damage.h"
 #include "backend/guest/kvm/snapshot/lvm.h"
 #include "backend/guest/passthrough.h"
 #include "backend/ha/keeper_client.h"
@@ -368,6 +369,7 @@ static gboolean add_snapshot_entry(SnapshotOp *work, KvmXml *saved, const char *
     xmlNode *domain = xmlDocCopyNode(kvm_xml_root(saved), work->record, 1);
     kvm_snapshots_strip_metadata(domain);
     (void)xmlAddChild(work->entry, domain);
+    kvm_damage_mark_record(work->act->domain, root);
     return snapshot_op_set_state(work, "making", error);
 }
 
@@ -519,6 +521,8 @@ gboolean kvm_action_snapshot(const KvmAction *action, GError **error)
     g_auto(SnapshotOp) work = {0};
     if (!kvm_check_no_pending_rollback(action->domain, "snapshot", error))
         return FALSE;
+
+    kvm_damage_store_marks(action);
     if (!snapshot_op_init(&work, action, WIRE_OR(params, name, ""), error))
         return FALSE;
     if (!check_new_snapshot_name(&work, error))

@@ -3,6 +3,8 @@
 #include "backend/guest/backup/snapshots.h"
 #include "backend/guest/kvm/disk.h"
 #include "backend/guest/kvm/refs.h"
+#include "backend/guest/kvm/snapshot/damage.h"
+#include "backend/guest/kvm/spec/discard.h"
 #include "backend/storage/handle.h"
 #include "backend/wire/message.h"
 
@@ -43,6 +45,7 @@ KvmXml *kvm_snapshots_load(KvmDomain *domain, GError **error)
                               virDomainGetName(domain));
 
     drop_spare_declarations(kvm_xml_root(record));
+    kvm_damage_mark_record(domain, kvm_xml_root(record));
     return record;
 }
 
@@ -86,6 +89,8 @@ void kvm_snapshots_describe(KvmDomain *domain, json_t *list)
             created <= G_MAXINT64)
             wire_set_integer(object, "created", created);
         wire_set_boolean(object, "current", g_strcmp0(name, current) == 0);
+        if (kvm_xml_attribute(one, KVM_SNAPSHOT_DAMAGED))
+            wire_set_boolean(object, "possibly_damaged", TRUE);
 
         guest_snapshot_decode_marks(object);
         json_array_append_new(list, object);
@@ -168,6 +173,9 @@ void kvm_definition_keep_protected_xml(KvmXml *xml, const KvmXml *now)
     copy_graphics_passwords(domain, now);
     kvm_edit_remove_xml_node(kvm_edit_find_element(domain, "metadata/unused"));
     kvm_snapshots_strip_metadata(domain);
+
+    /* The snapshots have not seen the discards of this definition, and get no mark for it. */
+    (void)kvm_discard_fit(domain);
 
     for (size_t i = 0; i < G_N_ELEMENTS(records); i++) {
         xmlNode *record = kvm_edit_find_element(kvm_xml_root(now), records[i]);

@@ -11,7 +11,7 @@
  *
  *   <snapshots current='before'>
  *     <snapshot name='before' parent='clean' created='SECONDS' state='made'
- *               memory='PATH' nvram='PATH' tpm='PATH'>
+ *               memory='PATH' nvram='PATH' tpm='PATH' damaged='maybe'>
  *       <description>TEXT</description>
  *       <domain>...</domain>        as it was, without this record
  *     </snapshot>
@@ -20,7 +20,7 @@
  * state is `making` until the snapshot is complete, and `deleting` once any part is missing;
  * only a `made` snapshot can be rolled back to. A domain that is being rolled back has
  * `rolling-back`. The record is written to disk before the first step, and each step is
- * idempotent. */
+ * idempotent. For `damaged`, see damage.h. */
 #pragma once
 
 #include "backend/guest/disks.h"

@@ -6,6 +6,7 @@
  * skipped. */
 #include "backend/base/text.h"
 #include "backend/guest/kvm/backup/live.h"
+#include "backend/guest/kvm/spec/discard.h"
 #include "backend/guest/kvm/spec/edit.h"
 #include "backend/guest/kvm/spec/tuning.h"
 #include "backend/wire/message.h"
@@ -155,6 +156,16 @@ static char *xml_element_identity_key(const xmlNode *node)
     return g_strdup_printf("%d", place);
 }
 
+/* A disk that has moved while its VM ran has no discard, whatever the live XML says. */
+static const char *read_effective_value(const xmlNode *node, const char *attribute)
+{
+    const gboolean is_discard =
+        xmlStrEqual(node->name, BAD_CAST "driver") && g_str_equal(attribute, "discard");
+    if (is_discard && kvm_discard_is_withheld(node->parent))
+        return "ignore";
+    return kvm_xml_attribute(node, attribute);
+}
+
 static void flatten_xml(const xmlNode *node, const char *parent_path, int depth,
                         GPtrArray *lines)
 {
@@ -170,7 +181,7 @@ static void flatten_xml(const xmlNode *node, const char *parent_path, int depth,
     guint before = lines->len;
     for (const xmlAttr *attribute = node->properties; attribute; attribute = attribute->next) {
         const char *key = (const char *)attribute->name;
-        const char *value = kvm_xml_attribute(node, key);
+        const char *value = read_effective_value(node, key);
         if (is_configured_bridge(node, key) ||
             (!is_ignored_attribute(parent, name, key) && !is_generated_attribute(node, key)))
             text_array_add_printf(lines, "%s@%s=%s", path, key, text_or_empty(value));

@@ -1,10 +1,12 @@
 /* Reading a VM's spec, writing a change into its saved definition, and hiding secrets. */
 #include "backend/base/text.h"
+#include "backend/guest/kvm/disk.h"
 #include "backend/guest/kvm/host_io.h"
 #include "backend/guest/kvm/kvm.h"
 #include "backend/guest/kvm/secure_boot.h"
 #include "backend/guest/kvm/spec/balloon.h"
 #include "backend/guest/kvm/spec/cpu.h"
+#include "backend/guest/kvm/spec/discard.h"
 #include "backend/guest/kvm/spec/pci.h"
 #include "backend/guest/kvm/spec/spec.h"
 #include "backend/guest/spec/remembered.h"
@@ -87,6 +89,26 @@ static void read_running_balloon_min(GuestSpec *spec, const GuestSpec *next)
         GUEST_SET(spec, balloon_min, next->balloon_min);
 }
 
+/* A setting without effect needs no restart. */
+static void read_running_discard(const GuestSpec *spec, GuestDiskSpec *disk,
+                                 const GuestSpec *next)
+{
+    if (disk->address.kind != STORAGE_AT_BLOCK || disk->address.format != STORAGE_QCOW2)
+        return;
+
+    g_autoptr(KvmXml) xml = kvm_xml_parse_with_any_root(spec->definition);
+    const xmlNode *element = kvm_disk_find(xml, disk->name);
+    if (!kvm_disk_is_lvm_image(element))
+        return;
+
+    const GuestDiskSpec *same = guest_spec_disk(next, disk->name);
+    disk->leaks_discards = kvm_discard_is_exposed_live(element, !same || same->discard);
+    if (same && !disk->leaks_discards) {
+        disk->discard = same->discard;
+        disk->given.discard = same->given.discard;
+    }
+}
+
 GuestSpec *kvm_get_spec(const GuestSettings *settings, const char *native, gboolean saved,
                         GError **error)
 {
@@ -116,8 +138,17 @@ GuestSpec *kvm_get_spec(const GuestSettings *settings, const char *native, gbool
 
     read_running_cpu_type(domain, spec, next);
     read_running_balloon_min(spec, next);
+    for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
+        read_running_discard(spec, disk, next);
     normalize_live_spec(spec, next);
     return spec;
+}
+
+static void warn_of_withheld_discards(KvmXml *xml, const GuestSpec *old, const Job *job)
+{
+    for (const GuestDiskSpec *disk = old->disks; disk; disk = disk->next)
+        if (!disk->discard && kvm_discard_is_withheld(kvm_disk_find(xml, disk->name)))
+            job_warn(job, "%s: " GUEST_DISCARD_WITHHELD, disk->name);
 }
 
 gboolean kvm_change_definition(const GuestSettings *settings, const char *native,
@@ -165,6 +196,7 @@ gboolean kvm_change_definition(const GuestSettings *settings, const char *native
 
     if (spec->secureboot && !old->secureboot)
         kvm_secure_boot_prepare_new(defined, job);
+    warn_of_withheld_discards(xml, old, job);
     kvm_pci_warn_of_limits(old, spec, job);
     kvm_balloon_warn_of_obstacle(old, spec, job);
     return TRUE;

@@ -1,5 +1,6 @@
 /* Disks, NICs and the boot order in libvirt's XML: see spec.h. */
 #include "backend/guest/kvm/disk.h"
+#include "backend/guest/kvm/spec/discard.h"
 #include "backend/guest/kvm/spec/fields.h"
 #include "backend/guest/kvm/spec/tuning.h"
 #include "backend/guest/kvm/vlans.h"
@@ -180,6 +181,8 @@ static void parse_disk_element(xmlNode *element, GuestSpec *spec)
     kvm_fields_read_from_xml(disk_rows, element, spec, disk);
     if (kvm_tuning_chose_io_mode(element))
         GUEST_UNSET(disk, aio);
+    if (kvm_discard_is_withheld(element))
+        GUEST_SET(disk, discard, true);
     read_disk_source_element(element, kvm_xml_attribute_at(element, "driver", "type"), spec,
                              disk);
 
@@ -369,6 +372,7 @@ static void move_disks_to_buses(xmlNode *domain, const GuestSpec *old, const Gue
 static void write_disk_elements(xmlNode *domain, const GuestSpec *old, const GuestSpec *spec)
 {
     const GuestDiskSpec none = {0};
+    (void)kvm_discard_fit(domain);
     move_disks_to_buses(domain, old, spec);
     for (const GuestDiskSpec *disk = old->disks; disk; disk = disk->next) {
         const GuestDiskSpec *after = guest_spec_disk(spec, disk->name);
@@ -395,11 +399,9 @@ static void write_disk_elements(xmlNode *domain, const GuestSpec *old, const Gue
         else if (before->passthrough && !disk->passthrough)
             kvm_edit_set_attr(element, "snapshot", NULL);
         kvm_fields_write_to_xml(disk_rows, &guest_spec_part_disk, element, before, disk);
-
-        /* As in kvm_disk_replace_source(), whose setting the fields have overwritten. */
-        if (before == &none && kvm_disk_is_lvm_image(element))
-            kvm_edit_set_attr(kvm_edit_ensure_element(element, "driver"), "discard", "ignore");
     }
+
+    kvm_discard_follow_spec(domain, spec);
 }
 
 void kvm_move_cloudinit_off_ide(xmlNode *domain, const GuestSpec *spec)
