@@ -39,6 +39,7 @@
 #include "agent/replication/manager.h"
 #include "agent/rpc/listener.h"
 #include "agent/schedule/schedules.h"
+#include "agent/session/authors.h"
 #include "agent/session/session.h"
 #include "agent/session/users.h"
 #include "agent/site/monitor.h"
@@ -275,7 +276,7 @@ static void on_cluster_store_loaded(gpointer user)
 
     run->agent.ha = ha_manager_new(&run->agent);
     run->agent.replicas = replica_manager_new(&run->agent);
-    run->agent.schedules = schedule_table_new(&run->agent);
+    run->agent.schedules = schedule_table_new(&run->agent, &session_schedule_authority);
 
     run->agent.notifier = notifier_new(&run->agent);
     run->heartbeats = heartbeats_new(&run->agent);

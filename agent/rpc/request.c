@@ -80,16 +80,27 @@ void request_warn(const Request *request, const char *format, ...)
         wire_array_add(request->warnings, warning);
 }
 
+/* Returns a new array with the items of both, either of which may be NULL. */
+static json_t *concatenate(json_t *first, json_t *second)
+{
+    json_t *all = json_array();
+    (void)json_array_extend(all, first);
+    (void)json_array_extend(all, second);
+    return all;
+}
+
 static void add_notes(const Request *request, json_t *result)
 {
+    g_autoptr(json_t) remarks = concatenate(json_object_get(request->notes, "remarks"),
+                                            json_object_get(result, "remarks"));
     (void)json_object_update(result, request->notes);
-    if (json_array_size(request->warnings) == 0)
-        return;
+    if (json_array_size(remarks) > 0)
+        (void)json_object_set(result, "remarks", remarks);
 
-    json_t *warnings = json_array();
-    (void)json_array_extend(warnings, json_object_get(result, "warnings"));
-    (void)json_array_extend(warnings, request->warnings);
-    (void)json_object_set_new(result, "warnings", warnings);
+    if (json_array_size(request->warnings) > 0)
+        (void)json_object_set_new(
+            result, "warnings",
+            concatenate(json_object_get(result, "warnings"), request->warnings));
 }
 
 void request_reply_with_result(Request *request, json_t *result)

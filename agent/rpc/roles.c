@@ -118,6 +118,13 @@ WireRole roles_effective_role(const Store *store, const Identity *identity, cons
     return json_object_size(pools) > 0 ? WIRE_ROLE_VIEWER : role;
 }
 
+gint64 roles_get_user_creation_time(const Store *store, const char *user)
+{
+    g_autofree char *path = g_strconcat("user/", user, NULL);
+    g_autoptr(json_t) document = document_read(store, path, NULL);
+    return wire_get_integer(document, "created", 0);
+}
+
 json_t *roles_list(const Store *store)
 {
     json_t *list = json_array();

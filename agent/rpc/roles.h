@@ -40,6 +40,10 @@ gboolean roles_user_sees_only_own_scopes(const Store *store, const Identity *ide
  * with this ID (may be NULL). */
 json_t *roles_read_guest_document(const Store *store, const char *id);
 
+/* When the user was added (session/users.h), in seconds since 1970; 0 if Gantry did not create
+ * that user. */
+gint64 roles_get_user_creation_time(const Store *store, const char *user);
+
 /* Returns a new array of {who, role, revision, pool or guest if any}; a group is @NAME. */
 json_t *roles_list(const Store *store);
 

@@ -170,7 +170,7 @@ gboolean calendar_next_elapse(const char *event, gint64 after, gint64 *next, GEr
         return wire_fail_field(
             error, WIRE_ERROR_PARAMS, "when",
             "systemd does not understand the time '%s': use a form such as daily, 02:30, "
-            "mon..fri 22:00, */15 or */2:00 (see systemd.time(7))",
+            "'6:00,18:00', mon..fri 22:00, */15 or */2:00 (see systemd.time(7))",
             event);
     return wire_pass(error, &failure);
 }

@@ -5,9 +5,12 @@
 #include "agent/notify/message.h"
 #include "agent/rpc/audit.h"
 #include "agent/rpc/handlers.h"
+#include "agent/schedule/author.h"
 #include "agent/schedule/calendar.h"
+#include "agent/schedule/next_runs.h"
 #include "agent/schedule/nodes.h"
 #include "agent/schedule/schedules.h"
+#include "agent/schedule/times.h"
 #include "agent/store/schedule_guests.h"
 #include "agent/store/schedule_record.h"
 #include "backend/base/error.h"
@@ -18,8 +21,6 @@
 #include "backend/wire/params/undo.h"
 
 #include <string.h>
-
-enum { DEADLINE = 30000 /* ms */ };
 
 static char *schedule_document_path(const Request *request, GError **error)
 {
@@ -52,16 +53,51 @@ static void set_key_or_remove_if_empty(json_t *object, const char *key, json_t *
     json_decref(value);
 }
 
+/* ---- the request's time ---- */
+
+/* A parameter of backup jobs, which Proxmox's API passes. */
+#define TIME_SYNTAX(X) X(BOOLEAN, proxmox_time)
+WIRE_STRUCT(TimeSyntax, time_syntax, TIME_SYNTAX)
+
+static gboolean is_undo(const Request *request)
+{
+    return undo_job_params(request->params).given.digest;
+}
+
+/* Returns the calendar event (g_free) of a request that has "when". An undo brings back the
+ * event of an earlier schedule, and so its times. */
+static char *read_event(const Request *request, GError **error)
+{
+    const char *when = schedule_set_params(request->params).when;
+    if (is_undo(request) || time_syntax(request->params).proxmox_time)
+        return g_strdup(when);
+    return schedule_times_read(when, error);
+}
+
+/* For a request that has passed validate_change(). */
+static void apply_time(json_t *schedule, const Request *request)
+{
+    const char *typed = schedule_set_params(request->params).when;
+    g_autofree char *event = read_event(request, NULL);
+    g_autofree char *spelled = calendar_to_systemd(event);
+    if (is_undo(request) && g_str_equal(spelled, schedule_document(schedule).when))
+        return;
+
+    wire_set_string(schedule, "when", spelled);
+    wire_set_string(schedule, "typed", typed);
+    if (!is_undo(request) && !schedule_times_are_plain(event))
+        wire_set_string(schedule, "meant", spelled);
+}
+
+/* ---- building the document ---- */
+
 /* Applies the settings common to all schedules. If the timing changes, "since" becomes now, so
  * that earlier runs are not caught up. */
 static void apply_common_schedule_params(json_t *schedule, const Request *request)
 {
     const ScheduleSetParams params = schedule_set_params(request->params);
-    if (params.when) {
-        g_autofree char *spelled = calendar_to_systemd(params.when);
-        wire_set_string(schedule, "when", spelled);
-        wire_set_string(schedule, "typed", params.when);
-    }
+    if (params.when)
+        apply_time(schedule, request);
 
     if (params.notify)
         set_key_or_remove_if_empty(schedule, "notify", wire_json_string_new(params.notify));
@@ -191,7 +227,7 @@ StoreTransaction *schedule_build_create_transaction(const Request *request, cons
     g_autoptr(json_t) schedule = json_pack("{s:s,s:O,s:o,s:I}", "method", method, "params",
                                            params, "owner", wire_json_string_new(request->user),
                                            "since", (json_int_t)wire_now_unix_seconds());
-    json_object_set_new(schedule, "caller", caller_to_json(request->caller));
+    schedule_author_set(schedule, request);
     apply_common_schedule_params(schedule, request);
     return build_transaction_if_schedule_valid(request, path, schedule, error);
 }
@@ -210,6 +246,19 @@ json_t *schedule_read_document(const Request *request, const char *method, GErro
     return g_steal_pointer(&schedule);
 }
 
+/* Whether a request that changes no parameter of the task makes its caller the author. A job of
+ * root may need root's rights, as for a hook, so it keeps them. */
+static gboolean takes_schedule_over(const Request *request, const json_t *stored,
+                                    const json_t *params)
+{
+    const ScheduleDocument schedule = schedule_document(stored);
+    if (schedule_method_is_job(schedule.method) && schedule_author_is_permanent(&schedule))
+        return FALSE;
+
+    const ScheduleSetParams set = schedule_set_params(request->params);
+    return set.when || set.node || set.enabled || json_object_size(params) > 0;
+}
+
 StoreTransaction *schedule_build_update_transaction(const Request *request, const char *method,
                                                     const json_t *params, GError **error)
 {
@@ -223,9 +272,9 @@ StoreTransaction *schedule_build_update_transaction(const Request *request, cons
     g_autoptr(json_t) before = json_copy(own);
     JSON_MEMBERS (name, value, params)
         set_key_or_remove_if_empty(own, name, json_incref(value));
-    /* Scheduled runs use the rights of the user who last changed the parameters. */
-    if (!json_equal(before, own))
-        json_object_set_new(schedule, "caller", caller_to_json(request->caller));
+
+    if (!json_equal(before, own) || takes_schedule_over(request, schedule, params))
+        schedule_author_set(schedule, request);
     return build_transaction_if_schedule_valid(request, path, schedule, error);
 }
 
@@ -248,11 +297,8 @@ static json_t *describe_as_params(const json_t *document)
         return json_object();
 
     const ScheduleDocument schedule = schedule_document(document);
-    g_autofree char *spelled = calendar_to_systemd(schedule.typed);
-    const gboolean is_typed = g_strcmp0(spelled, schedule.when) == 0;
-    json_t *params =
-        json_pack("{s:s,s:s,s:b}", "method", schedule.method, "when",
-                  is_typed ? schedule.typed : schedule.when, "enabled", !schedule.off);
+    json_t *params = json_pack("{s:s,s:s,s:b}", "method", schedule.method, "when",
+                               schedule_times_get_event(&schedule), "enabled", !schedule.off);
     (void)json_object_set(params, "arguments", json_object_get(document, "params"));
     SPLIT_EACH (key, "node notify grace mailto", " ")
         (void)json_object_set(params, key, json_object_get(document, key));
@@ -318,7 +364,7 @@ StoreTransaction *schedule_build_undo(const Store *store, gpointer user, GError 
     apply_common_schedule_params(schedule, request);
     wire_set_string(schedule, "method", params.method);
     json_object_set_new(schedule, "params", json_deep_copy(params.arguments));
-    json_object_set_new(schedule, "caller", caller_to_json(request->caller));
+    schedule_author_set(schedule, request);
     return build_transaction_if_schedule_valid(request, path, schedule, error);
 }
 
@@ -345,50 +391,43 @@ static void on_change_stored(guint64 revision, const GError *error, gpointer use
         request_answer_on_store_commit(revision, error, user);
 }
 
-/* ---- validating the calendar event ---- */
-
-static gpointer check_calendar_not_expired(gpointer data, GError **error)
-{
-    const char *when = json_string_value(data);
-    gint64 next;
-    if (!calendar_next_elapse(when, wire_now_unix_seconds(), &next, error))
-        return NULL;
-
-    if (next != CALENDAR_NEVER)
-        return json_true();
-    return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "when",
-                                "'%s' is in the past and never occurs again", when);
-}
+/* ---- serving a change ---- */
 
 static void commit_schedule_change(Request *request)
 {
     audit_and_commit_document_change(request, build_and_note_old_schedule, on_change_stored);
 }
 
-typedef struct {
-    Request *request;
-    RequestHandler then;
-} CalendarCheck;
-
-static void on_calendar_checked(gpointer result, const GError *error, gpointer user)
+/* Unlike a request that runs or removes a schedule. */
+static gboolean sets_schedule(const Request *request)
 {
-    g_autofree CalendarCheck *check = user;
-    if (result)
-        check->then(check->request);
-    else
-        request_fail(check->request, g_error_copy(error));
+    if (is_undo(request))
+        return undo_job_params(request->params).method != NULL;
+    return wire_parameter_find(request->method, "when") != NULL;
 }
 
-static void check_calendar(Request *request, const char *when, RequestHandler then)
+static void check_time_and_note_runs(Request *request, gboolean is_plan, RequestHandler then)
 {
-    CalendarCheck *check = g_new(CalendarCheck, 1);
-    *check = (CalendarCheck){request, then};
-    worker_submit_json_in_out(request->agent->workers, "calendar", DEADLINE,
-                              check_calendar_not_expired, json_string(when),
-                              on_calendar_checked, check);
+    const ScheduleSetParams params = schedule_set_params(request->params);
+    g_autoptr(json_t) document = read_if_present(request);
+    const ScheduleDocument stored = schedule_document(document);
+    const gboolean is_quiet = is_plan || !WIRE_OR(params, enabled, !stored.off);
+    if (!params.when) {
+        schedule_note_next_runs(request, stored.when, FALSE, is_quiet, then);
+        return;
+    }
+
+    GError *error = NULL;
+    g_autofree char *event = read_event(request, &error);
+    if (!event) {
+        request_fail(request, error);
+        return;
+    }
+
+    schedule_note_next_runs(request, event, TRUE, is_quiet, then);
 }
 
-void schedule_validate_change(Request *request, RequestHandler then)
+static void validate_change(Request *request, gboolean is_plan, RequestHandler then)
 {
     const ScheduleSetParams params = schedule_set_params(request->params);
     GError *error = NULL;
@@ -398,64 +437,19 @@ void schedule_validate_change(Request *request, RequestHandler then)
             "the ping URL must begin with https:// or http:// and contain no spaces");
     else if (!notify_check_mailto(params.mailto.items, &error))
         request_fail(request, error);
-    else if (params.when)
-        check_calendar(request, params.when, then);
+    else if (sets_schedule(request))
+        check_time_and_note_runs(request, is_plan, then);
     else
         then(request);
+}
+
+void schedule_validate_change(Request *request, RequestHandler then)
+{
+    validate_change(request, TRUE, then);
 }
 
 void schedule_serve_change_request(Request *request)
 {
     request->object = g_strdup(schedule_set_params(request->params).name);
-    schedule_validate_change(request, commit_schedule_change);
-}
-
-/* ---- answers with lists of schedules ---- */
-
-enum { LIST_DEADLINE = 5000 /* ms */ };
-
-typedef struct {
-    Request *request;
-    json_t *answer, *rows; /* `rows` is borrowed from `answer` */
-} Listing;
-
-/* Maps {schedule: calendar event} to {schedule: next time}. */
-static gpointer compute_next_run_times(gpointer events, GError **error)
-{
-    json_t *times = json_object();
-    gint64 next;
-    JSON_MEMBERS (name, event, events)
-        if (calendar_next_elapse(json_string_value(event), wire_now_unix_seconds(), &next,
-                                 NULL) &&
-            next != CALENDAR_NEVER)
-            wire_set_integer(times, name, next);
-    return times;
-}
-
-static void on_next_run_times_computed(gpointer result, const GError *error, gpointer user)
-{
-    g_autofree Listing *listing = user;
-    g_autoptr(json_t) times = result;
-    WIRE_EACH (schedule_item, row, listing->rows)
-        (void)json_object_set(row.json, "next", json_object_get(times, WIRE_OR(row, name, "")));
-    request_reply_with_result(listing->request, listing->answer);
-}
-
-void schedule_reply_with_next_run_times(Request *request, json_t *answer, json_t *rows)
-{
-    g_autoptr(json_t) events = json_object();
-    WIRE_EACH (schedule_item, row, rows)
-        if (!row.given.next && row.enabled)
-            json_object_set_new(events, WIRE_OR(row, name, ""),
-                                json_string(WIRE_OR(row, when, "")));
-    if (json_object_size(events) == 0) {
-        request_reply_with_result(request, answer);
-        return;
-    }
-
-    Listing *listing = g_new(Listing, 1);
-    *listing = (Listing){request, answer, rows};
-    worker_submit_json_in_out(request->agent->workers, "calendar for lists", LIST_DEADLINE,
-                              compute_next_run_times, g_steal_pointer(&events),
-                              on_next_run_times_computed, listing);
+    validate_change(request, FALSE, commit_schedule_change);
 }

@@ -1,11 +1,15 @@
 agent_sources += files(
+  'author.c',
   'calendar.c',
   'claims.c',
   'documents.c',
   'methods.c',
+  'next_runs.c',
   'nodes.c',
   'readiness.c',
   'reports.c',
+  'review.c',
   'schedules.c',
   'summary.c',
+  'times.c',
 )

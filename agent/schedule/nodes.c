@@ -5,7 +5,9 @@
 #include "agent/guest/inventory/guests.h"
 #include "agent/rpc/roles.h"
 #include "backend/base/error.h"
+#include "backend/base/text.h"
 #include "backend/wire/params/results.h"
+#include "backend/wire/task.h"
 
 #include <string.h>
 
@@ -101,4 +103,38 @@ double schedule_guest_creation_time(const Agent *agent, const ScheduleDocument *
 
     g_autoptr(json_t) document = roles_read_guest_document(agent->store, guest->id);
     return wire_get_number(document, "created", 0);
+}
+
+/* A node still busy with an earlier run counts as having started, since it reports skipped runs
+ * itself. It must be online: a node that died during a run leaves its state "running". */
+static gboolean has_node_started(const Agent *agent, gint64 due, const char *node,
+                                 const json_t *run)
+{
+    const MembershipView *view =
+        membership_get_view(cluster_manager_membership(agent->cluster));
+    const MembershipNode *seen = view ? membership_view_find_by_name(view, node) : NULL;
+    return schedule_run(run).began >= due ||
+           (seen && seen->member && task_state_of(run) == TASK_RUNNING);
+}
+
+char *schedule_describe_overdue_nodes(const Agent *agent, const ScheduleDocument *schedule,
+                                      const json_t *runs, gint64 due)
+{
+    g_autoptr(GPtrArray) nodes = schedule_list_nodes(agent, schedule);
+    g_autoptr(GString) names = g_string_new(NULL);
+    PTR_EACH (const char, node, nodes)
+        if (strcmp(node, agent->node) != 0 &&
+            !has_node_started(agent, due, node, json_object_get(runs, node)))
+            text_append_item(names, ", ", "%s", node);
+    if (nodes->len)
+        return names->len ? g_strdup_printf("on %s: check that the node and its agent are up",
+                                            names->str)
+                          : NULL;
+
+    JSON_MEMBERS (node, run, runs)
+        if (has_node_started(agent, due, node, run))
+            return NULL;
+    return g_strdup_printf(
+        "on any node: check that the guest %s exists and that its node is up",
+        schedule_followed_guest(schedule));
 }

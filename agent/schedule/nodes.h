@@ -21,3 +21,8 @@ gboolean schedule_runs_on_this_node(const Agent *agent, const ScheduleDocument *
 /* Returns when the schedule's guest on this node was created, in seconds since 1970, or 0. What
  * was due or requested before that was meant for another guest. */
 double schedule_guest_creation_time(const Agent *agent, const ScheduleDocument *schedule);
+
+/* Returns a message fragment (g_free) naming the other nodes that have not started the run that
+ * was due then, or NULL if there are none. runs: the last of each node. */
+char *schedule_describe_overdue_nodes(const Agent *agent, const ScheduleDocument *schedule,
+                                      const json_t *runs, gint64 due);

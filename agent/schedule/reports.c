@@ -9,6 +9,7 @@
 #include "agent/task/manager.h"
 #include "backend/wire/params/results.h"
 #include "backend/wire/remedy.h"
+#include "backend/wire/task.h"
 
 enum { NAME_DIGITS_MAX = 9, DIGEST_LENGTH = 16 };
 
@@ -239,6 +240,21 @@ void schedule_report_failure(ScheduleReport report, const TaskInfo *task, gboole
     raise_failure_alarm(report, failure);
 }
 
+void schedule_report_skip(ScheduleReport report, const char *reason)
+{
+    wire_set_string(report.run, "state", task_state_name(TASK_FAILED));
+    wire_set_integer(report.run, "ended", wire_now_unix_seconds());
+    wire_set_string_printf(report.run, "error", "skipped: %s", reason);
+    wire_set_boolean(report.run, "skipped", TRUE);
+
+    g_autofree char *text =
+        g_strdup_printf("the schedule %s skipped a run: %s", report.name, reason);
+    event_log_add(report.agent->events, EVENT_WARNING, report.name, NULL, "%s", text);
+    mail_report(report, OUTBOX_ERROR, text);
+    if (wants_each_run(report))
+        notifier_queue_unthrottled(report.agent->notifier, OUTBOX_ERROR, NULL, text);
+}
+
 void schedule_report_recall(ScheduleReport report)
 {
     const ScheduleRun run = schedule_run(report.run);
@@ -248,7 +264,7 @@ void schedule_report_recall(ScheduleReport report)
 
     if (failure)
         raise_failure_alarm(report, failure_of(failure));
-    else if (g_str_equal(run.state, "failed")) /* recorded before 0.5.0 */
+    else if (g_str_equal(run.state, "failed") && !run.skipped) /* recorded before 0.5.0 */
         raise_failure_alarm(report, (Failure){.error = WIRE_OR(run, error, "see its task")});
 }
 
@@ -307,6 +323,29 @@ void schedule_report_warnings(ScheduleReport report, const json_t *warnings, gui
     if (json_object_size(fresh) > 0)
         notifier_queue_unthrottled(report.agent->notifier, OUTBOX_WARNING, NULL,
                                    wire_get_string(warnings, "text", ""));
+}
+
+static void on_ping_submitted(const json_t *result, const GError *error, gpointer user)
+{
+    if (error)
+        g_warning("a schedule's monitoring ping could not be sent: %s", error->message);
+}
+
+void schedule_report_ping(ScheduleReport report, const json_t *runs)
+{
+    g_autoptr(GPtrArray) nodes = schedule_list_nodes(report.agent, report.document);
+    const ScheduleRun own = schedule_run(report.run);
+    PTR_EACH (const char, node, nodes) {
+        const ScheduleRun run = schedule_run(json_object_get(runs, node));
+        if (task_state_of(run.json) != TASK_DONE || run.began < own.due ||
+            run.asked < own.asked)
+            return;
+    }
+
+    g_autofree char *who = g_strconcat(CALLER_SCHEDULE, report.name, NULL);
+    request_dispatch_as_agent(report.agent, who, "notify.ping",
+                              json_pack("{s:s}", "schedule", report.name), on_ping_submitted,
+                              NULL);
 }
 
 void schedule_report_carry_over(ScheduleReport report, json_t *next)

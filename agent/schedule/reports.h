@@ -34,6 +34,9 @@ void schedule_report_clear(ScheduleReport report, const char *alarm);
 /* Records and reports the run's "error". task is NULL if none began. is_common: all nodes work
  * on the same data. */
 void schedule_report_failure(ScheduleReport report, const TaskInfo *task, gboolean is_common);
+/* Records and reports that the run was skipped for its author. review.h has the alarm.
+ */
+void schedule_report_skip(ScheduleReport report, const char *reason);
 /* Raises the alarm of a failure from before the agent's start, if there is one. */
 void schedule_report_recall(ScheduleReport report);
 
@@ -42,6 +45,10 @@ json_t *schedule_report_success(ScheduleReport report, const TaskInfo *task);
 /* Sends them, unless another node was first. Call it when the run has been stored as
  * `revision`; 0 if that failed. */
 void schedule_report_warnings(ScheduleReport report, const json_t *warnings, guint64 revision);
+
+/* Pings the schedule's monitoring URL only if its run succeeded on all nodes: one node's
+ * success must not hide that another failed or is down. runs: the last of each node. */
+void schedule_report_ping(ScheduleReport report, const json_t *runs);
 
 /* Copies what has been reported into the record of the next run. */
 void schedule_report_carry_over(ScheduleReport report, json_t *next);

@@ -10,6 +10,7 @@
 #include "agent/schedule/nodes.h"
 #include "agent/schedule/readiness.h"
 #include "agent/schedule/reports.h"
+#include "agent/schedule/review.h"
 #include "agent/schedule/summary.h"
 #include "agent/store/document.h"
 #include "agent/store/schedule_guests.h"
@@ -21,11 +22,10 @@
 
 #include <string.h>
 
-/* RETRY: the retry interval after a transient refusal or a failure to store a result. GRACE:
- * the default of "grace". OVERDUE: how late a run may start, or "grace" if that is less. All in
- * seconds. */
-enum { RETRY = 60, GRACE = 3600, OVERDUE = 600, DEADLINE = 30000 /* ms */ };
-enum { CLAIM_RETRY = 5 }; /* seconds */
+/* RETRY: the retry interval after a transient refusal or a failure to store a result. OVERDUE:
+ * how late a run may start, or "grace" if that is less. Both in seconds. */
+enum { RETRY = 60, OVERDUE = 600, DEADLINE = 30000 /* ms */ };
+enum { CLAIM_RETRY = 5, AUTHOR_REVIEW = 15 }; /* seconds */
 
 /* A run of a scheduled job that is due but has not begun. */
 typedef struct {
@@ -56,10 +56,12 @@ typedef struct {
     gboolean wants_ping; /* ping the monitoring URL once the last run's status is stored */
     gboolean is_unsaved; /* the last run's status is not in the cluster store yet */
     gint64 save_again;   /* monotonic */
+    gint64 review_again; /* monotonic */
 } Schedule;
 
 struct ScheduleTable {
     Agent *agent;
+    const ScheduleAuthority *authority;
     GTree *schedules;           /* by name */
     ScheduleReview review;      /* may be NULL */
     ScheduleIsCommon is_common; /* likewise */
@@ -95,6 +97,7 @@ typedef struct {
     char *name, *when;
     gint64 after, since;
     json_t *warnings;
+    json_t *document; /* the one whose author is being looked up */
 } ScheduleCall;
 
 static ScheduleCall *schedule_callback_data_new(const Schedule *schedule)
@@ -109,6 +112,7 @@ static void schedule_callback_data_free(gpointer data)
     g_free(call->name);
     g_free(call->when);
     json_decref(call->warnings);
+    json_decref(call->document);
     g_free(call);
 }
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(ScheduleCall, schedule_callback_data_free)
@@ -126,12 +130,6 @@ static void clear_alarm(const Schedule *schedule, const char *alarm)
     schedule_report_clear(report_of(schedule), alarm);
 }
 
-static void on_ping_submitted(const json_t *result, const GError *error, gpointer user)
-{
-    if (error)
-        g_warning("a schedule's monitoring ping could not be sent: %s", error->message);
-}
-
 static char *format_time(gint64 seconds)
 {
     g_autoptr(GDateTime) time = g_date_time_new_from_unix_local(seconds);
@@ -140,7 +138,7 @@ static char *format_time(gint64 seconds)
 
 static gint64 overdue_run_grace_period(const Schedule *schedule)
 {
-    return WIRE_OR(schedule->document, grace, GRACE);
+    return WIRE_OR(schedule->document, grace, SCHEDULE_GRACE);
 }
 
 /* ---- the runs of all nodes ---- */
@@ -172,27 +170,6 @@ static gboolean runs_on_any_node(const Schedule *schedule)
     return schedule_runs_on_any_node(&schedule->document);
 }
 
-/* Pings the schedule's monitoring URL only if its run succeeded on all nodes: one node's
- * success must not hide that another failed or is down. */
-static void ping_healthcheck_if_all_succeeded(const Schedule *schedule)
-{
-    g_autoptr(json_t) runs = read_last_runs_of_schedule(schedule);
-    g_autoptr(GPtrArray) nodes =
-        schedule_list_nodes(schedule->table->agent, &schedule->document);
-    const ScheduleRun own = schedule_run(schedule->run);
-    PTR_EACH (const char, node, nodes) {
-        const ScheduleRun run = schedule_run(json_object_get(runs, node));
-        if (task_state_of(run.json) != TASK_DONE || run.began < own.due ||
-            run.asked < own.asked)
-            return;
-    }
-
-    g_autofree char *who = g_strconcat(CALLER_SCHEDULE, schedule->name, NULL);
-    request_dispatch_as_agent(schedule->table->agent, who, "notify.ping",
-                              json_pack("{s:s}", "schedule", schedule->name), on_ping_submitted,
-                              NULL);
-}
-
 /* ---- the result of the last run ---- */
 
 static char *last_scheduled_run_store_path(const Schedule *schedule)
@@ -218,7 +195,8 @@ static void on_schedule_saved(guint64 revision, const GError *error, gpointer us
         schedule->save_again = deadline_after(RETRY);
     } else if (schedule->wants_ping) {
         schedule->wants_ping = FALSE;
-        ping_healthcheck_if_all_succeeded(schedule);
+        g_autoptr(json_t) runs = read_last_runs_of_schedule(schedule);
+        schedule_report_ping(report_of(schedule), runs);
     }
 }
 
@@ -353,6 +331,20 @@ static void wait_for_other_balance(Schedule *schedule)
         schedule->quiet_until = deadline_after(overdue_run_grace_period(schedule));
 }
 
+/* Ends the wait for the run, and replaces the last run's record. task may be NULL. */
+static void begin_run_record(Schedule *schedule, const char *task)
+{
+    json_t *next = schedule_run_json(
+        &(ScheduleRun){wire_now_unix_seconds(), schedule->own.due, schedule->document.asked,
+                       "running", task, .given = {.due = true, .asked = true, .task = true}});
+    schedule_report_carry_over(report_of(schedule), next);
+    wire_json_unref_and_set(&schedule->run, next);
+
+    schedule->own = (ExpectedRun){0};
+    schedule->wants_ping = FALSE;
+    clear_alarm(schedule, SCHEDULE_STUCK);
+}
+
 static void on_scheduled_call_reply(const json_t *result, const GError *refusal, gpointer user)
 {
     g_autoptr(ScheduleCall) call = user;
@@ -384,17 +376,7 @@ static void on_scheduled_call_reply(const json_t *result, const GError *refusal,
                               time);
     }
 
-    schedule->own = (ExpectedRun){0};
-    schedule->wants_ping = FALSE;
-    clear_alarm(schedule, SCHEDULE_STUCK);
-
-    json_t *next =
-        schedule_run_json(&(ScheduleRun){wire_now_unix_seconds(), due, schedule->document.asked,
-                                         "running", result ? task_reply(result).task : NULL,
-                                         .given = {.due = true, .asked = true, .task = true}});
-    schedule_report_carry_over(report_of(schedule), next);
-    wire_json_unref_and_set(&schedule->run, next);
-
+    begin_run_record(schedule, result ? task_reply(result).task : NULL);
     if (refusal)
         record_scheduled_run_result(schedule, NULL, refusal->message);
     else
@@ -417,11 +399,9 @@ static json_t *prepare_params(const Schedule *schedule, GError **error)
     return params ? g_steal_pointer(&params) : json_object();
 }
 
-static void call_scheduled_method(Schedule *schedule)
+static void call_with_rights(Schedule *schedule, const Caller *rights)
 {
     ScheduleCall *call = schedule_callback_data_new(schedule);
-    schedule->is_calling = TRUE;
-
     g_autoptr(GError) error = NULL;
     json_t *params = prepare_params(schedule, &error);
     if (!params) {
@@ -429,10 +409,61 @@ static void call_scheduled_method(Schedule *schedule)
         return;
     }
 
-    g_autofree char *who = g_strconcat(CALLER_SCHEDULE, schedule->name, NULL);
-    g_autoptr(Caller) caller = caller_from_json(schedule->document.caller, who, 0);
-    request_dispatch_as_caller(schedule->table->agent, caller, schedule->document.method,
-                               params, on_scheduled_call_reply, call);
+    const ScheduleTable *table = schedule->table;
+    table->authority->dispatch(table->agent, rights, schedule->document.method, params,
+                               on_scheduled_call_reply, call);
+}
+
+static void skip_run(Schedule *schedule, const char *reason)
+{
+    schedule->is_calling = FALSE;
+    g_clear_pointer(&schedule->obstacle, g_free);
+    begin_run_record(schedule, NULL);
+
+    schedule_report_skip(report_of(schedule), reason);
+    if (!schedule->document.off)
+        schedule_review_raise_orphaned(report_of(schedule), reason);
+    save_last_run_of_schedule(schedule);
+}
+
+static void on_rights_found(const Caller *rights, const GError *error, gpointer user)
+{
+    g_autoptr(ScheduleCall) call = user;
+    Schedule *schedule = find_schedule(call->table, call->name);
+    if (!schedule)
+        return;
+
+    if (schedule->document.json != call->document) { /* the next tick asks again */
+        schedule->is_calling = FALSE;
+        if (runs_on_any_node(schedule))
+            withdraw_claim(schedule);
+        return;
+    }
+
+    if (rights)
+        call_with_rights(schedule, rights);
+    else if (wire_error_code(error) == WIRE_ERROR_NOT_ALLOWED)
+        skip_run(schedule, error->message);
+    else
+        on_scheduled_call_reply(NULL, error, g_steal_pointer(&call));
+}
+
+static void call_scheduled_method(Schedule *schedule)
+{
+    const ScheduleDocument *document = &schedule->document;
+    schedule->is_calling = TRUE;
+    if (schedule_method_is_job(document->method) || schedule_author_is_permanent(document)) {
+        g_autofree char *who = g_strconcat(CALLER_SCHEDULE, schedule->name, NULL);
+        g_autoptr(Caller) stored = caller_from_json(document->caller, who, 0);
+        call_with_rights(schedule, stored);
+        return;
+    }
+
+    const ScheduleTable *table = schedule->table;
+    ScheduleCall *call = schedule_callback_data_new(schedule);
+    call->document = json_incref(document->json);
+    table->authority->find_rights(table->agent, schedule->name, document, on_rights_found,
+                                  call);
 }
 
 static void on_run_claimed(guint64 revision, const GError *error, gpointer user)
@@ -611,44 +642,6 @@ static void queue_or_skip_due_run(Schedule *schedule, gboolean running)
     schedule->next = 0;
 }
 
-/* A node still busy with an earlier run counts as having started, since it reports skipped runs
- * itself. It must be online: a node that died during a run leaves its state "running". */
-static gboolean has_node_started_scheduled_run(const Schedule *schedule, const char *node,
-                                               const json_t *run)
-{
-    const MembershipView *view =
-        membership_get_view(cluster_manager_membership(schedule->table->agent->cluster));
-    const MembershipNode *seen = view ? membership_view_find_by_name(view, node) : NULL;
-    return schedule_run(run).began >= schedule->others.due ||
-           (seen && seen->member && task_state_of(run) == TASK_RUNNING);
-}
-
-/* Returns a message fragment naming the other nodes that have not started the due run, or NULL
- * if there are none. */
-static char *describe_nodes_with_overdue_run(const Schedule *schedule)
-{
-    g_autoptr(json_t) runs = read_last_runs_of_schedule(schedule);
-    g_autoptr(GPtrArray) nodes =
-        schedule_list_nodes(schedule->table->agent, &schedule->document);
-    g_autoptr(GString) names = g_string_new(NULL);
-    PTR_EACH (const char, node, nodes)
-        if (strcmp(node, schedule->table->agent->node) != 0 &&
-            !has_node_started_scheduled_run(schedule, node, json_object_get(runs, node)))
-            text_append_item(names, ", ", "%s", node);
-    if (nodes->len)
-        return names->len ? g_strdup_printf("on %s: check that the node and its agent are up",
-                                            names->str)
-                          : NULL;
-
-    json_object_set(runs, schedule->table->agent->node, schedule->run);
-    JSON_MEMBERS (node, run, runs)
-        if (has_node_started_scheduled_run(schedule, node, run))
-            return NULL;
-    return g_strdup_printf(
-        "on any node: check that the guest %s exists and that its node is up",
-        schedule_followed_guest(&schedule->document));
-}
-
 static void report_overdue_runs_on_other_nodes(Schedule *schedule)
 {
     ExpectedRun *others = &schedule->others;
@@ -656,7 +649,11 @@ static void report_overdue_runs_on_other_nodes(Schedule *schedule)
     if (!others->due)
         return;
 
-    g_autofree char *missing = describe_nodes_with_overdue_run(schedule);
+    const Agent *agent = schedule->table->agent;
+    g_autoptr(json_t) runs = read_last_runs_of_schedule(schedule);
+    (void)json_object_set(runs, agent->node, schedule->run);
+    g_autofree char *missing =
+        schedule_describe_overdue_nodes(agent, &schedule->document, runs, others->due);
     gboolean has_guest =
         missing && schedule_followed_guest(&schedule->document) && runs_on_this_node(schedule);
     /* The guest migrated here after the run was due. */
@@ -746,6 +743,11 @@ static gboolean process_schedule_on_tick(gpointer name, gpointer value, gpointer
     if (schedule->is_calling)
         return FALSE;
 
+    if (schedule->table->is_ready && now >= schedule->review_again) {
+        schedule->review_again = deadline_after(AUTHOR_REVIEW);
+        schedule_review_author(report_of(schedule), schedule->table->authority);
+    }
+
     forget_outdated_failure(schedule);
     gboolean running = poll_is_scheduled_task_running(schedule);
     if (!schedule->document.off) {
@@ -813,7 +815,8 @@ static void load_schedule(ScheduleTable *table, const StoreDocument *document)
     }
     json_decref(schedule->document.json);
     schedule->document = schedule_document(content);
-    schedule->not_before = 0;
+    schedule->not_before = schedule->review_again = 0;
+    schedule_review_times(report_of(schedule));
 }
 
 static void on_schedule_changed(const char *path, const StoreDocument *document,
@@ -827,6 +830,7 @@ static void on_schedule_changed(const char *path, const StoreDocument *document,
         clear_alarm(find_schedule(table, name), SCHEDULE_FAILED);
         clear_alarm(find_schedule(table, name), SCHEDULE_STUCK);
         clear_alarm(find_schedule(table, name), SCHEDULE_MISSED);
+        schedule_review_clear(report_of(find_schedule(table, name)));
         g_tree_remove(table->schedules, name);
     }
 }
@@ -836,10 +840,11 @@ static int compare_names(gconstpointer a, gconstpointer b, gpointer user)
     return strcmp(a, b);
 }
 
-ScheduleTable *schedule_table_new(Agent *agent)
+ScheduleTable *schedule_table_new(Agent *agent, const ScheduleAuthority *authority)
 {
     ScheduleTable *table = g_new0(ScheduleTable, 1);
     table->agent = agent;
+    table->authority = authority;
     table->schedules = g_tree_new_full(compare_names, NULL, NULL, schedule_free);
     table->watch = store_watch(agent->store, SCHEDULE_FOLDER, on_schedule_changed, table, NULL);
     table->timer = g_timeout_add_seconds(1, on_tick, table);
@@ -874,29 +879,14 @@ void schedule_table_set_common_test(ScheduleTable *table, ScheduleIsCommon is_co
 static json_t *schedule_to_json(const Schedule *schedule)
 {
     g_autoptr(json_t) runs = read_last_runs_of_schedule(schedule);
-    const ScheduleDocument *settings = &schedule->document;
-    g_autofree char *spelled = calendar_to_systemd(settings->typed);
-    const gboolean as_typed = *settings->typed && g_str_equal(spelled, settings->when);
-    const gboolean has_next =
-        schedule->next && schedule->next != CALENDAR_NEVER && !settings->off;
-
-    json_t *row = json_pack("{s:s,s:s?,s:s,s:O?,s:s?,s:b,s:s?,s:o?,s:s,s:I,s:b,s:O*}", "name",
-                            schedule->name, "when",
-                            as_typed ? settings->typed : WIRE_OR(*settings, when, NULL),
-                            "method", settings->method, "params", settings->params, "node",
-                            settings->node, "enabled", !settings->off, "owner", settings->owner,
-                            "next", has_next ? json_integer(schedule->next) : NULL, "notify",
-                            WIRE_OR(*settings, notify, "failure"), "grace",
-                            (json_int_t)overdue_run_grace_period(schedule), "pings",
-                            settings->ping != NULL, "mailto", settings->mailto);
-
     const ScheduleFacts facts = {.agent = schedule->table->agent,
-                                 .document = settings,
+                                 .document = &schedule->document,
                                  .runs = runs,
                                  .awaited = schedule->others.due,
-                                 .review = schedule->table->review};
-    schedule_summarize_runs(&facts, row);
-    return row;
+                                 .review = schedule->table->review,
+                                 .name = schedule->name,
+                                 .next = schedule->next};
+    return schedule_summarize(&facts);
 }
 
 json_t *schedule_table_to_json(const ScheduleTable *table, const char *method)

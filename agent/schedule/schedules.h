@@ -4,12 +4,14 @@
  *
  *    schedule/NAME       {"when": "mon..fri 02:30", "typed": S, "method": "backup.all",
  *                         "params": {...}, "node": N, "off": true, "owner": "anna", "since": T,
- *                         "asked": T, "notify": "always", "ping": URL, "grace": SECONDS}
+ *                         "asked": T, "notify": "always", "ping": URL, "grace": SECONDS,
+ *                         "caller": {...}, "meant": S}
  *    schedule/NAME/NODE  {"began": T, "ended": T, "due": T, "task": ID, "state": "running",
  *                         "error": S, "asked": T}: the status of the last run on that node
  *
  * `when` is in systemd's syntax, which every version can read. `typed` is the user's input; it
- * is displayed as long as it is equivalent to `when`. `due` is 0 or absent for a manual run.
+ * is displayed as long as it is equivalent to `when`. `meant` is a value of `when` that looks
+ * misread (times.h), but was not. `due` is 0 or absent for a manual run.
  * A run that is done has the "guests" of its task's result, if any: the IDs of those it
  * handled.
  *
@@ -22,7 +24,8 @@
  * of one schedule do not overlap. `asked` is the time of the last manual run request, in
  * microseconds: a node whose last run has an older value starts a new run.
  *
- * The method is called as user "schedule NAME", with the usual checks and auditing. Only
+ * The method is called as user "schedule NAME", with the usual checks and auditing, and with
+ * its author's rights (author.h). A run that lacks them is "failed" and "skipped". Only
  * methods that start tasks can be scheduled. A failed run raises an alarm until a run succeeds.
  * Runs continue without quorum, except on "any" node; their status is written later.
  *
@@ -35,12 +38,15 @@
 
 #include "agent/agent.h"
 #include "agent/rpc/request.h"
+#include "agent/schedule/author.h"
+#include "agent/schedule/next_runs.h"
 #include "agent/store/document.h"
 #include "agent/store/paths.h"
 #include "agent/store/schedule_record.h"
 #include "backend/wire/struct.h"
 
 #define SCHEDULE_NAME_MAX 64
+#define SCHEDULE_GRACE    3600 /* the default of "grace", in seconds */
 
 /* The method parameters that a schedule inspects. */
 #define SCHEDULED_PARAMS(X) X(STRING, guest) X(INTEGER, above)
@@ -48,12 +54,13 @@ WIRE_STRUCT(ScheduledParams, scheduled_params, SCHEDULED_PARAMS)
 
 typedef struct ScheduleTable ScheduleTable;
 
-/* The store must be loaded. */
-ScheduleTable *schedule_table_new(Agent *agent);
+/* The store must be loaded. authority must outlive the table. */
+ScheduleTable *schedule_table_new(Agent *agent, const ScheduleAuthority *authority);
 void schedule_table_free(ScheduleTable *table);
 
 /* Returns all schedules, or those of one method, sorted by name: a new array of {name, when,
- * method, params, node, enabled, owner, next, last, state, error, notify, grace, pings}. */
+ * event, method, params, node, enabled, owner, next, last, state, error, notify, grace, pings}.
+ */
 json_t *schedule_table_to_json(const ScheduleTable *table, const char *method);
 
 /* Returns a new object with the schedule's last ScheduleRun on each node. */
@@ -78,8 +85,8 @@ void schedule_table_set_common_test(ScheduleTable *table, ScheduleIsCommon is_co
 /* ---- for methods that modify schedules; parameter names are as in schedule.set ---- */
 
 /* A RequestHandler. Validates the request's "when", if any, commits the change from
- * HandlerRow.build, and replies. build gets the request as user data. HandlerRow.data may point
- * to a StoreDone that replies instead. */
+ * HandlerRow.build, and replies with the next runs. build gets the request as user data.
+ * HandlerRow.data may point to a StoreDone that replies instead. */
 void schedule_serve_change_request(Request *request);
 /* Only that validation: fails the request, or passes it on to then(). */
 void schedule_validate_change(Request *request, RequestHandler then);
@@ -98,7 +105,3 @@ StoreTransaction *schedule_build_run_request(const Store *store, gpointer user, 
 StoreTransaction *schedule_build_removal(const Store *store, gpointer user, GError **error);
 /* HandlerRow.build of undo.job. */
 StoreTransaction *schedule_build_undo(const Store *store, gpointer user, GError **error);
-/* Replies with answer, which contains rows from schedule_table_to_json(). First computes the
- * next run time of any new schedule that still lacks one in the table. Takes ownership of
- * answer. */
-void schedule_reply_with_next_run_times(Request *request, json_t *answer, json_t *rows);

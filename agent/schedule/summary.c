@@ -1,8 +1,10 @@
 #include "agent/schedule/summary.h"
 
 #include "agent/cluster/cluster.h"
+#include "agent/schedule/calendar.h"
 #include "agent/schedule/claims.h"
 #include "agent/schedule/nodes.h"
+#include "agent/schedule/times.h"
 #include "backend/base/text.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/results.h"
@@ -96,7 +98,7 @@ static void add_undone_work_to_row(const ScheduleFacts *facts, json_t *row)
     (void)json_object_del(row, "made_up");
 }
 
-void schedule_summarize_runs(const ScheduleFacts *facts, json_t *row)
+static void add_runs_to_row(const ScheduleFacts *facts, json_t *row)
 {
     if (schedule_runs_on_any_node(facts->document)) {
         g_autoptr(json_t) latest = schedule_claims_select_latest(facts->agent, facts->runs);
@@ -106,4 +108,22 @@ void schedule_summarize_runs(const ScheduleFacts *facts, json_t *row)
 
     add_last_run_summary_to_row(row, facts->runs);
     add_undone_work_to_row(facts, row);
+}
+
+json_t *schedule_summarize(const ScheduleFacts *facts)
+{
+    const ScheduleDocument *settings = facts->document;
+    const gboolean has_next = facts->next && facts->next != CALENDAR_NEVER && !settings->off;
+    json_t *row =
+        json_pack("{s:s,s:s,s:s,s:s,s:O?,s:s?,s:b,s:s?,s:o?,s:s,s:I,s:b,s:O*}", "name",
+                  facts->name, "when", schedule_times_get_text(settings), "event",
+                  schedule_times_get_event(settings), "method", settings->method, "params",
+                  settings->params, "node", settings->node, "enabled", !settings->off, "owner",
+                  settings->owner, "next", has_next ? json_integer(facts->next) : NULL,
+                  "notify", WIRE_OR(*settings, notify, "failure"), "grace",
+                  (json_int_t)WIRE_OR(*settings, grace, SCHEDULE_GRACE), "pings",
+                  settings->ping != NULL, "mailto", settings->mailto);
+
+    add_runs_to_row(facts, row);
+    return row;
 }

@@ -1,4 +1,4 @@
-/* schedule/summary - one result for the runs of a schedule on all nodes. */
+/* schedule/summary - a schedule as lists show it, with one result for all nodes' runs. */
 #pragma once
 
 #include "agent/schedule/schedules.h"
@@ -9,7 +9,9 @@ typedef struct {
     const json_t *runs;    /* the last ScheduleRun of each node */
     gint64 awaited;        /* due time of a run that some node has not begun, or 0 */
     ScheduleReview review; /* may be NULL */
+    const char *name;
+    gint64 next; /* the time of its next run; 0: not known yet */
 } ScheduleFacts;
 
-/* Sets "last", "state" and "error" in the schedule's row. */
-void schedule_summarize_runs(const ScheduleFacts *facts, json_t *row);
+/* Returns the schedule's row of schedule_table_to_json(), as a new object. */
+json_t *schedule_summarize(const ScheduleFacts *facts);

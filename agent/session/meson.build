@@ -1,5 +1,6 @@
 agent_sources += files(
   'accounts.c',
+  'authors.c',
   'effect.c',
   'hello.c',
   'login.c',

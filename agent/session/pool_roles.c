@@ -8,11 +8,11 @@
 #include "agent/guest/inventory/pools.h"
 #include "agent/guest/lifecycle/rollback.h"
 #include "agent/guest/rules/tenant.h"
+#include "agent/rpc/roles.h"
 #include "agent/schedule/schedules.h"
 #include "agent/session/scope.h"
 #include "agent/session/session_private.h"
 #include "agent/session/tenant_parameters.h"
-#include "agent/session/users.h"
 #include "agent/storage/catalog.h"
 #include "agent/storage/private_media.h"
 #include "agent/task/manager.h"
@@ -419,7 +419,7 @@ static gboolean authorize_task(Grant *grant, GError **error)
                : NULL;
     return (task && g_str_equal(task->owner, request->user) &&
             task->created >=
-                users_get_account_created_at(request->agent->store, request->user)) ||
+                (double)roles_get_user_creation_time(request->agent->store, request->user)) ||
            pool_roles_fail_not_allowed(request, "you have not started that task", error);
 }
 

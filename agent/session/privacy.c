@@ -3,10 +3,10 @@
 #include "agent/core/inventory.h"
 #include "agent/guest/inventory/guests.h"
 #include "agent/guest/inventory/pools.h"
+#include "agent/rpc/roles.h"
 #include "agent/session/scope.h"
 #include "agent/session/session_private.h"
 #include "agent/session/tenant_parameters.h"
-#include "agent/session/users.h"
 #include "agent/storage/private_media.h"
 #include "agent/task/manager.h"
 #include "agent/vnet/documents.h"
@@ -71,7 +71,7 @@ static gboolean is_caller_named_in_json_field(const Agent *agent, const Caller *
 {
     return g_str_equal(wire_get_string(item, member, ""), caller->user) &&
            read_created_or_time_field(item) >=
-               users_get_account_created_at(agent->store, caller->user);
+               (double)roles_get_user_creation_time(agent->store, caller->user);
 }
 
 /* Only its owner sees a dry run: a clone's plan may have a shared template as its object. */

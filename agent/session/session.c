@@ -68,6 +68,21 @@ void session_send_error(Session *session, gint64 id, GError *error)
     g_error_free(error);
 }
 
+Caller *session_get_caller_of_identity(const Agent *agent, const Identity *identity,
+                                       WireRole most_on_pools)
+{
+    g_autoptr(json_t) pools = roles_highest_per_scope(agent->store, identity, NULL);
+    JSON_MEMBERS (pool, role, pools)
+        (void)json_integer_set(role, MIN(json_integer_value(role), most_on_pools));
+
+    const bool confined =
+        !identity->peer &&
+        identity_role_from_config(identity, agent->config) == WIRE_ROLE_NONE &&
+        roles_user_sees_only_own_scopes(agent->store, identity, pools);
+    return caller_new(&(Caller){identity->user, identity->uid, identity->role, pools,
+                                identity->token, confined});
+}
+
 Caller *session_get_caller_with_rights(const Session *session)
 {
     const Identity *identity = session->identity;
@@ -76,17 +91,8 @@ Caller *session_get_caller_with_rights(const Session *session)
     if (session->task_caller)
         return caller_ref(session->task_caller);
 
-    const Agent *agent = session->table->agent;
-    g_autoptr(json_t) pools = roles_highest_per_scope(agent->store, identity, NULL);
-    JSON_MEMBERS (pool, role, pools)
-        (void)json_integer_set(role, MIN(json_integer_value(role), session->most_on_pools));
-
-    const bool confined =
-        !identity->peer &&
-        identity_role_from_config(identity, agent->config) == WIRE_ROLE_NONE &&
-        roles_user_sees_only_own_scopes(agent->store, identity, pools);
-    return caller_new(&(Caller){identity->user, identity->uid, identity->role, pools,
-                                identity->token, confined});
+    return session_get_caller_of_identity(session->table->agent, identity,
+                                          session->most_on_pools);
 }
 
 Request *session_new_request(Session *session, const WireMessage *message,

@@ -48,6 +48,9 @@ struct SessionTable {
 
 /* Returns a new reference to the caller of the session, with its current rights. */
 Caller *session_get_caller_with_rights(const Session *session);
+/* Likewise for an identity whose `role` is current. */
+Caller *session_get_caller_of_identity(const Agent *agent, const Identity *identity,
+                                       WireRole most_on_pools);
 /* Closes and frees the session. */
 void session_close_and_free(Session *session);
 /* Takes ownership of the error. */

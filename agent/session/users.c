@@ -49,13 +49,6 @@ gboolean users_has_name(const Store *store, const char *name)
     return store_get(store, path) && is_valid_name(name);
 }
 
-double users_get_account_created_at(const Store *store, const char *name)
-{
-    g_autofree char *path = g_strconcat(FOLDER "/", name, NULL);
-    g_autoptr(json_t) user = document_read(store, path, NULL);
-    return wire_get_number(user, "created", 0);
-}
-
 static json_t *read_users(const Store *store)
 {
     json_t *users = json_object();

@@ -18,8 +18,6 @@ void users_watch(Agent *agent);
 void users_free(struct Users *users);
 
 gboolean users_has_name(const Store *store, const char *name);
-/* When the user was added, in seconds since 1970; 0 if Gantry did not create that user. */
-double users_get_account_created_at(const Store *store, const char *name);
 
 /* Answers with an empty object once that user's account here is as stored, or with the reason
  * why it is not. */

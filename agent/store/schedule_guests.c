@@ -17,12 +17,14 @@ typedef struct {
     const char *noun;     /* what users call such a schedule; may be NULL */
     gboolean any_node;    /* it reaches other nodes' guests, wherever it runs */
     gboolean for_deleted; /* it is about guests that are gone, so a deletion leaves it alone */
+    gboolean is_job;      /* it belongs to the cluster, and outlasts its author */
 } ScheduleKind;
 
 static const ScheduleKind kinds[] = {
-    {.method = SCHEDULE_BACKUP_METHOD, .noun = "backup job"},
-    {.method = SCHEDULE_SNAPSHOT_METHOD, .noun = "snapshot job"},
-    {.method = "backup.copy", .noun = "copy job", .any_node = TRUE},
+    {.method = SCHEDULE_BACKUP_METHOD, .noun = "backup job", .is_job = TRUE},
+    {.method = SCHEDULE_SNAPSHOT_METHOD, .noun = "snapshot job", .is_job = TRUE},
+    {.method = "backup.copy", .noun = "copy job", .any_node = TRUE, .is_job = TRUE},
+    {.method = "backup.verify", .is_job = TRUE},
     {.method = "backup.restore_all", .any_node = TRUE, .for_deleted = TRUE},
 };
 
@@ -38,6 +40,11 @@ const char *schedule_noun_for_method(const char *method)
 {
     const char *noun = method ? find_kind(method).noun : NULL;
     return noun ? noun : "schedule";
+}
+
+gboolean schedule_method_is_job(const char *method)
+{
+    return find_kind(method).is_job;
 }
 
 static gboolean names_guests(const char *method, const char *parameter)

@@ -12,6 +12,8 @@
 
 /* Returns what users call a schedule of this method, which may be NULL: "backup job". */
 const char *schedule_noun_for_method(const char *method);
+/* Whether it makes a backup, copy, snapshot or verify job. A site's jobs are among those. */
+gboolean schedule_method_is_job(const char *method);
 
 /* Returns a new array with the words of all schedules. */
 json_t *schedule_guests_list_words(const Store *store);

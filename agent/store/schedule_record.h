@@ -8,13 +8,14 @@
 #define SCHEDULE_DOCUMENT(X)                                                                   \
     X(TEXT, when) X(TEXT, typed) X(TEXT, method) X(JSON, params) X(STRING, node)               \
     X(BOOLEAN, off) X(STRING, owner) X(JSON, caller) X(INTEGER, since) X(INTEGER, asked)       \
-    X(TEXT, notify) X(STRING, ping) X(INTEGER, grace) X(JSON, mailto)
+    X(TEXT, notify) X(STRING, ping) X(INTEGER, grace) X(JSON, mailto) X(TEXT, meant)
 /* clang-format on */
 WIRE_STRUCT(ScheduleDocument, schedule_document, SCHEDULE_DOCUMENT)
 
 /* clang-format off */
 #define SCHEDULE_RUN(X)                                                                        \
     X(INTEGER, began) X(INTEGER, due) X(INTEGER, asked) X(TEXT, state) X(TEXT, task)           \
-    X(INTEGER, ended) X(STRING, error) X(STRINGS, guests) X(STRING, code) X(BOOLEAN, made_up)
+    X(INTEGER, ended) X(STRING, error) X(STRINGS, guests) X(STRING, code) X(BOOLEAN, made_up) \
+    X(BOOLEAN, skipped)
 /* clang-format on */
 WIRE_STRUCT(ScheduleRun, schedule_run, SCHEDULE_RUN)

@@ -194,7 +194,7 @@ static char *join_vmids(WireStrings guests)
 static json_t *job_to_json(const json_t *job)
 {
     static const ProxmoxField fields[] = {{"id", "name"},
-                                          {"schedule", "when"},
+                                          {"schedule", "event"},
                                           {"enabled", "enabled", PROXMOX_BIT},
                                           {"node", "node"},
                                           {"mailnotification", "notify"},
@@ -357,6 +357,8 @@ static json_t *add_or_update_backup_job(const ProxmoxCall *call, GError **error)
     proxmox_copy_or_reset_param(params, "mailto", call, "mailto", json_array());
     (void)json_object_update_missing_new(call->params, json_pack("{s:s}", "id", default_id));
     proxmox_copy_params_to_gantry(params, call, copied);
+    if (call->args.schedule)
+        wire_set_boolean(params, "proxmox_time", TRUE);
 
     const ProxmoxCall here = proxmox_call_on_node(call, NULL);
     return proxmox_rpc_discard_result(&here, is_new ? "backup.job_add" : "backup.job_set",

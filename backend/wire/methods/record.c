@@ -78,6 +78,6 @@ const WireMethod wire_methods_record[] = {
              "checks that undo.guest finds the old volumes, and says if it needs a shutdown"),
     STORED("undo.job", ADMIN, undo_job_parameters,
            "gives a job or schedule its earlier settings, unless it has changed since",
-           "an empty object"),
+           "next_runs", SCHEDULE_RETURNS),
     {.name = NULL},
 };

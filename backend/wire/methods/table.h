@@ -41,7 +41,9 @@ enum { SECONDS_MAX = 86400 };
 #define SCHEDULE_KNOWN ROW("name", WIRE_TYPE_STRING, true, 1, 64, .help = "the schedule's name")
 #define SCHEDULE_WHEN(needed)                                                                  \
     ROW("when", WIRE_TYPE_STRING, (needed), 1, 256, .label = "When",                           \
-        .help = "daily, 02:30, mon..fri 22:00, */15, */2:00: as in Proxmox VE or systemd")
+        .help = "daily, 02:30, 6:00,18:00, mon..fri 22:00, */15 or */2:00")
+#define SCHEDULE_RETURNS                                                                       \
+    RETURNS(FIELD("next_runs", JSON, "the times of its next three runs, unless it is off"))
 #define SCHEDULE_NODE(text)                                                                    \
     ROW("node", WIRE_TYPE_STRING, false, 0, 64, .label = "Node", .names = WIRE_NAMES_NODE,     \
         .help = "" text)

@@ -271,6 +271,18 @@ static void track_task(Result *result, guint node, const char *task)
         g_hash_table_insert(console->own_tasks, g_strdup(task), result);
 }
 
+/* The first remark of a schedule that was set names its next runs. */
+static char *describe_answer(const Result *result, const json_t *answer)
+{
+    g_autofree char *outcome = task_text_format_outcome(
+        &(TaskTextFacts){result->method, result->name, result->params, answer});
+    if (!json_object_get(answer, "next_runs"))
+        return g_steal_pointer(&outcome);
+
+    const json_t *remark = json_array_get(json_object_get(answer, "remarks"), 0);
+    return g_strjoin(". ", outcome, json_string_value(remark), NULL);
+}
+
 void action_result_record_reply(Result *result, guint node, const char *name,
                                 const json_t *answer, const GError *error)
 {
@@ -299,8 +311,7 @@ void action_result_record_reply(Result *result, guint node, const char *name,
     add_warning(result, wire_get_string(answer, "warning", NULL));
 
     if (result->count == 1 && !error)
-        result->outcome = task_text_format_outcome(
-            &(TaskTextFacts){result->method, result->name, result->params, answer});
+        result->outcome = describe_answer(result, answer);
     action_result_record_ok_or_skip(result, name ? name : "", reason);
 }
 

@@ -1,0 +1,22 @@
+#include "agent/schedule/author.h"
+
+#include "agent/rpc/roles.h"
+
+void schedule_author_set(json_t *schedule, const Request *request)
+{
+    const Agent *agent = request->agent;
+    const ScheduleAuthor author = {
+        .user = request->user,
+        .node = agent->node,
+        .created = roles_get_user_creation_time(agent->store, request->user)};
+
+    json_t *caller = caller_to_json(request->caller);
+    json_object_update_new(caller, schedule_author_json(&author));
+    json_object_set_new(schedule, "caller", caller);
+}
+
+gboolean schedule_author_is_permanent(const ScheduleDocument *schedule)
+{
+    g_autoptr(Caller) stored = caller_from_json(schedule->caller, NULL, 0);
+    return caller_is_root(stored) && !stored->token;
+}
