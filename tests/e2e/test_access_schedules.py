@@ -14,7 +14,7 @@ def prepare(lab):
         lab.ct(name)
 
 
-def add(rpc, name, method="guest.backup", words=("guest=box",), when="yearly", **more):
+def add(rpc, name, method="backup.run", words=("guest=box",), when="yearly", **more):
     rpc.call("schedule.add", name=name, when=when, method=method, **{"with": list(words)}, **more)
 
 
@@ -67,7 +67,7 @@ def lowered(lab):
     same("an operator's schedule does what operators may", "done", run(lab, "save"))
     is_skipped("and nothing else", lab, "drop", " ann lacks the role admin")
 
-    root.call("pool.add", pool="red")
+    root.call("pool.add", pool="red", private=True)
     root.call("guest.set", guest="box", pool="red")
     root.call("role.remove", who="ann")
     root.call("role.set", who="ann", role="admin", pool="red")
@@ -131,7 +131,7 @@ def edits_and_jobs(lab):
 def stored_by_0_5(lab):
     def document(owner, uid=None):
         caller = {"caller": {"uid": uid, "role": "admin", "pools": {}}} if uid is not None else {}
-        return {"when": "yearly", "method": "guest.backup", "params": {"guest": "box"},
+        return {"when": "yearly", "method": "backup.run", "params": {"guest": "box"},
                 "owner": owner, "since": int(time.time()), **caller}
 
     admin(lab, "dora")

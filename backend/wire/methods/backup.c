@@ -127,10 +127,13 @@ static const WireParameter run_parameters[] = {
             .help = "also prune the backups of deleted guests that had a saved guest's name")
 
 #define JOB_NODE SCHEDULE_NODE("run the job on this node only" BY_DEFAULT("all nodes"))
+#define PROXMOX_TIME                                                                           \
+    ROW("proxmox_time", WIRE_TYPE_BOOLEAN, false, .label = "Proxmox's time",                   \
+        .help = "read the time as Proxmox VE does, where 22 is a minute of each hour")
 static const WireParameter job_add_parameters[] = {
     SCHEDULE_NAME,      SCHEDULE_WHEN(true), CHOICE, JOB_NODE, SCHEDULE_ENABLED("true"),
     SCHEDULE_REPORTING, RETENTION,           FULL,   READING,  EXTRAS,
-    END_OF_PARAMETERS};
+    PROXMOX_TIME,       END_OF_PARAMETERS};
 static const WireParameter job_set_parameters[] = {SCHEDULE_KNOWN,
                                                    SCHEDULE_WHEN(false),
                                                    CHOICE,
@@ -141,6 +144,7 @@ static const WireParameter job_set_parameters[] = {SCHEDULE_KNOWN,
                                                    FULL,
                                                    READING,
                                                    EXTRAS,
+                                                   PROXMOX_TIME,
                                                    END_OF_PARAMETERS};
 
 static const WireParameter list_parameters[] = {
@@ -382,10 +386,11 @@ const WireMethod wire_methods_backup[] = {
                      {"uncovered", "uncovered_guest", uncovered_guest_fields})),
     STORED_COMMAND("backup.job_add", ADMIN, job_add_parameters,
                    "adds a scheduled backup job; each node backs up its own guests",
-                   "warnings, if the job's storage cannot take its backups"),
+                   "next_runs; warnings, if the job's storage cannot take its backups",
+                   SCHEDULE_RETURNS),
     STORED_COMMAND("backup.job_set", ADMIN, job_set_parameters,
                    "changes a backup job; an empty value or 0 resets a setting",
-                   "warnings, as for backup.job_add"),
+                   "as for backup.job_add", SCHEDULE_RETURNS),
     STORED_COMMAND("guest.unschedule", ADMIN,
                    PARAMETERS({"names", WIRE_TYPE_STRINGS, true, 1, 3,
                                .help = "how jobs may name the guest: web, 100, vm/100"},
