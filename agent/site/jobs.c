@@ -1,5 +1,6 @@
 #include "agent/site/jobs.h"
 
+#include "agent/schedule/author.h"
 #include "agent/schedule/calendar.h"
 #include "agent/site/ledger.h"
 #include "agent/storage/catalog.h"
@@ -59,12 +60,14 @@ typedef struct {
 static void fill_schedule(const SiteJob *job, json_t *schedule)
 {
     const Request *request = job->request;
-    if (json_object_size(schedule) == 0)
+    if (json_object_size(schedule) == 0) {
         json_object_update_new(
-            schedule, json_pack("{s:s,s:o,s:o,s:O}", "method",
+            schedule, json_pack("{s:s,s:o,s:O}", "method",
                                 job->copies ? "backup.copy" : SCHEDULE_BACKUP_METHOD, "owner",
-                                wire_json_string_new(request->user), "caller",
-                                caller_to_json(request->caller), "params", job->initial));
+                                wire_json_string_new(request->user), "params", job->initial));
+        schedule_author_set(schedule, request);
+    }
+
     json_object_update(json_object_get(schedule, "params"), job->fixed);
     wire_set_nonempty_string(schedule, "node", job->node);
 
