@@ -13,6 +13,7 @@ void schedule_author_set(json_t *schedule, const Request *request)
     json_t *caller = caller_to_json(request->caller);
     json_object_update_new(caller, schedule_author_json(&author));
     json_object_set_new(schedule, "caller", caller);
+    wire_set_string(schedule, "owner", request->user);
 }
 
 gboolean schedule_author_is_permanent(const ScheduleDocument *schedule)

@@ -224,8 +224,7 @@ StoreTransaction *schedule_build_create_transaction(const Request *request, cons
             "there is a schedule %s already: change it or take another name",
             strchr(path, '/') + 1);
 
-    g_autoptr(json_t) schedule = json_pack("{s:s,s:O,s:o,s:I}", "method", method, "params",
-                                           params, "owner", wire_json_string_new(request->user),
+    g_autoptr(json_t) schedule = json_pack("{s:s,s:O,s:I}", "method", method, "params", params,
                                            "since", (json_int_t)wire_now_unix_seconds());
     schedule_author_set(schedule, request);
     apply_common_schedule_params(schedule, request);

@@ -58,8 +58,10 @@ static json_t *describe_runs(const json_t *runs)
         text_append_item(times, ", ", "%s", time);
     }
 
-    return json_sprintf("Next runs: %s%s", times->str,
-                        json_array_size(runs) < RUNS_SHOWN ? ", and no more" : "");
+    g_autoptr(GDateTime) now = g_date_time_new_now_local();
+    return json_sprintf("Next runs: %s%s (%s)", times->str,
+                        json_array_size(runs) < RUNS_SHOWN ? ", and no more" : "",
+                        g_date_time_get_timezone_abbreviation(now));
 }
 
 static void on_next_runs_computed(gpointer result, const GError *error, gpointer user)

@@ -207,7 +207,8 @@ static json_t *search_group(Search *search, const char *group, gint64 generation
 
 static json_t *describe_failure(const Search *search)
 {
-    const char *reason = "it has no backup yet";
+    const char *reason = "it has no backup yet: wait for its site's job, or start that with "
+                         "'gantry schedule run'";
     if (search->wanted.before)
         reason = "it has no backup that is old enough";
     if (json_array_size(search->warnings) > 0)

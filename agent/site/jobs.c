@@ -61,10 +61,10 @@ static void fill_schedule(const SiteJob *job, json_t *schedule)
 {
     const Request *request = job->request;
     if (json_object_size(schedule) == 0) {
-        json_object_update_new(
-            schedule, json_pack("{s:s,s:o,s:O}", "method",
-                                job->copies ? "backup.copy" : SCHEDULE_BACKUP_METHOD, "owner",
-                                wire_json_string_new(request->user), "params", job->initial));
+        json_object_update_new(schedule,
+                               json_pack("{s:s,s:O}", "method",
+                                         job->copies ? "backup.copy" : SCHEDULE_BACKUP_METHOD,
+                                         "params", job->initial));
         schedule_author_set(schedule, request);
     }
 

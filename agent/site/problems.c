@@ -238,17 +238,22 @@ static void check_originals(const SiteLedger *ledger, json_t *problems)
     g_auto(Group) originals = group_new();
     g_autofree char *advice = g_strdup_printf(
         "deleted there, so this is its only copy: take it back with 'gantry cluster "
-        "site-recover %s --originals --guests NAME'",
+        "site-recover %s --originals --guests NAME', or delete it",
         ledger->site);
     gboolean has_only_copies = FALSE;
 
     JSON_MEMBERS (uuid, json, ledger->copies) {
         const SiteCopy copy = site_copy(json);
         const SiteMark mark = site_mark(copy.mark);
-        if (!mark.superseded || g_strcmp0(mark.site, ledger->site) != 0)
+        if (g_strcmp0(mark.site, ledger->site) != 0)
             continue;
 
-        const gboolean is_only_copy = is_deleted_there(ledger, uuid);
+        /* What a handover has left behind is no problem while the guest lives there. */
+        const gboolean is_only_copy =
+            g_str_equal(mark.state, SITE_MARK_ORIGINAL) && is_deleted_there(ledger, uuid);
+        if (!mark.superseded && !is_only_copy)
+            continue;
+
         group_add(&originals, uuid, copy.name, is_only_copy ? advice : NULL);
         has_only_copies |= is_only_copy;
     }

@@ -382,7 +382,7 @@ def backups(call):
     call("backup.key_create", name="key")
     await_key(call.root)
     key = call("backup.key_export", name="key")["file"]
-    call("backup.key_remove", name="key")
+    call("backup.key_remove", name="key", confirm="key")
     call("backup.key_import", name="key", key=key)
     await_key(call.root)
     call("backup.encrypt", storage="common", key="key")

@@ -77,6 +77,8 @@ def lowered(lab):
     remedy = problem(root, "schedule-author/save-other")["remedy_call"]
     root.call(remedy["method"], **remedy["params"])
     same("the remedy takes it over", "done", run(lab, "save-other"))
+    same("which the list shows", ["root"],
+         [row["owner"] for row in root.call("schedule.list")["schedules"] if row["name"] == "save-other"])
     becomes("and ends the problem", None, lambda: problem(root, "schedule-author/save-other"))
     root.call("schedule.remove", name="drop")
 

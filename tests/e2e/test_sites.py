@@ -43,7 +43,8 @@ def pairing(lab):
         paris.add()
         paris.sync()
         same("the standby site knows of the tagged guest alone", [("db", "blocked", ["it has no backup yet"])],
-             [(row["name"], row["state"], row["obstacles"]) for row in paris.show()["guests"]])
+             [(row["name"], row["state"], [text.split(":")[0] for text in row["obstacles"]])
+              for row in paris.show()["guests"]])
         berlin.back_up()
         row = paris.row("db")
         same("after a backup it could start it", ("ready", berlin.name, "node2"),

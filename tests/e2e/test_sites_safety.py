@@ -200,6 +200,13 @@ def only_copy(lab):
         paris.sync()
         same("which holds the other copy", "original", paris.guest("kept").get("site_state"))
 
+        result_of(berlin.hand_over("web"))
+        paris.rpc.await_tasks()
+        delete(paris, "web")
+        berlin.sync()
+        check("what a handover has left can be the only copy too",
+              eventually(lambda: "web: deleted there" in berlin.alarm("originals"), 20))
+
 
 def deleted_guest(lab):
     berlin, paris = lab.berlin, lab.paris
