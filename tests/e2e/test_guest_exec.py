@@ -4,6 +4,7 @@ import os
 
 import lib
 from lib import same
+from making import media
 
 # Both pipes fill up, and the bytes include what looks like a frame's header.
 BOTH = "cat /tmp/out & cat /tmp/err >&2; wait; exit 7"
@@ -39,10 +40,19 @@ def container(lab):
          lab.sh("gantry guest exec box -- sh -c 'cat /tmp/err >&2; echo after' 2>/dev/full"))
 
 
+def by_path(lab):
+    media(lab)
+    lab.gantry("ct", "create", "plain", "--template", "busybox", "--unprivileged")
+    lab.gantry("guest", "start", "plain")
+    ended = run(lab, ["run", "node1", "gantry"], "plain", "cat /dev/stdin >/dev/stdout; echo err >/dev/stderr", b"in")
+    same("an unprivileged container opens its streams by their paths", (0, b"in", b"err\n"),
+         (ended.returncode, ended.stdout, ended.stderr))
+
+
 def vm(lab):
     for what, way in ways().items():
         ended = run(lab, way, "web", r"printf 'a\000\377'; printf '\002b' >&2; exit 7")
         same(f"{what}, each output is whole", (7, b"a\0\xff", b"\2b"), (ended.returncode, ended.stdout, ended.stderr))
 
 
-lib.run_cases([container, vm], nodes=2, cluster=True, prepare=prepare)
+lib.run_cases([container, by_path, vm], nodes=2, cluster=True, prepare=prepare)

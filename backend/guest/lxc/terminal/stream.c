@@ -259,12 +259,6 @@ static gboolean open_terminal(LxcHandle *handle, int *master, int *slave)
         (void)fcntl(*master, F_SETFD, FD_CLOEXEC);
         (void)fcntl(*slave, F_SETFD, FD_CLOEXEC);
     }
-
-    /* The pty belongs to the container's root, as after a login. */
-    struct stat init;
-    g_autofree char *process = g_strdup_printf("/proc/%d", (int)handle->init_pid(handle));
-    if (stat(process, &init) == 0)
-        (void)!fchown(*slave, init.st_uid, (gid_t)-1);
     return TRUE;
 }
 
@@ -313,6 +307,21 @@ static gboolean open_pty_or_pipes(LxcHandle *handle, const GuestStreamRequest *r
     if (!open_pipe(&ours->output, &theirs->output))
         return FALSE;
     return !request->is_framed || open_pipe(&ours->errors, &theirs->errors);
+}
+
+/* As after a login. Otherwise an unprivileged container cannot open /dev/stdout and the like.
+ */
+static void give_to_container_root(LxcHandle *handle, const Channels *ends)
+{
+    struct stat init;
+    g_autofree char *process = g_strdup_printf("/proc/%d", (int)handle->init_pid(handle));
+    if (stat(process, &init) < 0)
+        return;
+
+    const int descriptors[] = {ends->input, ends->output, ends->errors};
+    for (gsize i = 0; i < G_N_ELEMENTS(descriptors); i++)
+        if (descriptors[i] >= 0)
+            (void)!fchown(descriptors[i], init.st_uid, (gid_t)-1);
 }
 
 static pid_t spawn_process_in_container(LxcHandle *handle, Program *program,
@@ -391,6 +400,7 @@ static gboolean run_process_in_container(const char *native, const GuestStreamRe
         return wire_fail_errno(error, WIRE_ERROR_FAILED,
                                "cannot open a terminal for container '%s'", handle->name);
 
+    give_to_container_root(handle, &theirs);
     pid_t process = spawn_process_in_container(handle, &program, &theirs);
     channels_clear(&theirs);
     if (process < 0)
