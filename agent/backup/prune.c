@@ -136,10 +136,12 @@ gboolean backup_prune_spares_manual(const TaskRequest *request)
 }
 
 /* Gantry records a backup's job along with its node. Without either, anybody may have made it.
- */
+ * So too in 0.1.0, which recorded the node and the chunk size, but neither a job nor `full`. */
 static gboolean is_made_by_hand(const Backup *backup)
 {
     const BackupInfo info = backup_info_from_manifest(backup->manifest);
+    if (info.chunk_size && !info.full)
+        return FALSE;
     return info.node && !info.job;
 }
 

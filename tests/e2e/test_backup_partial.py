@@ -1,13 +1,21 @@
 #!/usr/bin/env python3
 """test_backup_partial.py - a partial backup passes for no whole one, and a job prunes only what jobs made."""
 import lib
-from backup_servers import Server
+from backup_servers import TOOLS, Server
 from buckets import Bucket, make_container, result_of, start_server
 from lib import done, holds, proves, refused, same, until
 from making import MIB, media
 from terminal import Terminal
 
 NEVER = lib.distant_time_of_day()
+# Leaves in a manifest only what 0.1.0 recorded, also for a job's backup.
+AS_0_1 = f"""import json, sys
+sys.path[0] = "{TOOLS}"
+from datastore import read, unwrap, wrap
+manifest = json.loads(unwrap(read(sys.argv[1])))
+info = manifest["unprotected"]["gantry"]
+manifest["unprotected"]["gantry"] = {{key: info[key] for key in "name native uuid node chunk_size size".split()}}
+open(sys.argv[1], "wb").write(wrap(json.dumps(manifest).encode()))"""
 
 
 def prepare(lab):
@@ -160,6 +168,8 @@ def made_by_hand(lab):
     make_container(rpc, "web")
     add_directory(rpc, "near")
     add_directory(rpc, "remote")
+    oldest = back_up(rpc, "web", "near")
+    lab.run("python3", "-c", AS_0_1, f"/srv/local/near/backup/{oldest}/index.json.blob")
     by_hand = {back_up(rpc, "web", "near", notes="before the upgrade")}
     direct = back_up(rpc, "web", "remote")
     rpc.call("backup.job_add", name="nightly", when=NEVER, guests=["web"], storage="near", keep_last=1)
