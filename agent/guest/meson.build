@@ -46,6 +46,7 @@ agent_sources += files(
   'recovery/leftover.c',
   'recovery/originals.c',
   'recovery/rivals.c',
+  'recovery/sharing.c',
   'recovery/site_marks.c',
   'recovery/start_gate.c',
   'recovery/supersede.c',

@@ -121,6 +121,36 @@ def shared_disk(lab):
     done("it stops", lab.rpc(), "guest.stop", guest="c")
 
 
+def shared_data_disk(lab):
+    """Those that libvirt has started together are like those that ran before an upgrade."""
+    def define(node, name):
+        lab.sh(f"truncate -s 8M /srv/shared/{name}.raw /srv/shared/data.raw")
+        disks = "".join(f"<disk type='file'><driver type='raw'/><source file='/srv/shared/{file}.raw'/>"
+                        f"<target dev='{target}'/></disk>" for file, target in ((name, "vda"), ("data", "vdb")))
+        lab.run("virsh", "define", "/dev/stdin", node=node, input=f"""<domain type='qemu'
+            xmlns:q='http://libvirt.org/schemas/domain/qemu/1.0'><name>{name}</name><memory unit='MiB'>32</memory>
+            <os><type>hvm</type></os><devices>{disks}</devices>
+            <q:commandline><q:arg value='-global'/><q:arg value='virtio-blk-device.share-rw=on'/></q:commandline>
+            </domain>""")
+        return await_state(lab, node, name, "stopped")
+
+    two = lab.rpc("node2")
+    first, second, third = define("node1", "e"), define("node2", "f"), define("node3", "g")
+    done("a VM with a data disk starts", lab.rpc(), "guest.start", guest=first)
+    await_state(lab, "node1", "e", "running")
+    refused("another with that disk does not", "state", "both write", two, "guest.start", guest=second)
+
+    lab.run("virsh", "start", "f", node="node2")
+    becomes("once both run, that is a problem", [second], lambda: conflicts(lab, "node2"))
+    done("one stops", two, "guest.stop", guest=second)
+    done("and starts again", two, "guest.start", guest=second)
+    becomes("with the problem", [second], lambda: conflicts(lab, "node2"))
+    refused("a third does not start", "state", "both write", lab.rpc("node3"), "guest.start", guest=third)
+
+    done("one stops", lab.rpc(), "guest.stop", guest=first)
+    done("and the other", two, "guest.stop", guest=second)
+
+
 def adding_to_ha(lab):
     """As after `virsh migrate`, a stopped definition is left of a VM that runs on another node."""
     lab.site.run("node1", "guest create vm db --memory 32M --disk 8M --storage common --bridge none")
@@ -150,4 +180,5 @@ def failover(lab):
           lab.site.row("web"))
 
 
-lib.run_cases([one_root, equal_paths, shared_disk, adding_to_ha, failover], nodes=3, cluster=True, prepare=prepare)
+lib.run_cases([one_root, equal_paths, shared_disk, shared_data_disk, adding_to_ha, failover],
+              nodes=3, cluster=True, prepare=prepare)

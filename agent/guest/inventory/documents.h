@@ -14,6 +14,7 @@
  *                             that node is offline
  *    guest/NUMBER/snapshots   a container's snapshot records (GuestReplicator.records), which
  *                             are not in its definition; "{}" once the last one is deleted
+ *    guest/NUMBER/shared      see recovery/sharing.h
  *
  * The store is cluster-wide, but this module manages the local guests. Only a guest's node
  * writes its documents, except the second, which any node may change. Every write is

@@ -112,7 +112,8 @@ StoreTransaction *guest_documents_build_write(GuestDocuments *documents,
 static void add_document_deletions(const GuestDocuments *documents,
                                    StoreTransaction *transaction, int number, guint64 kept)
 {
-    static const char *const rests[] = {"", "/gantry", "/definition", "/files", "/snapshots"};
+    static const char *const rests[] = {"",       "/gantry",    "/definition",
+                                        "/files", "/snapshots", "/shared"};
     for (guint i = 0; i < G_N_ELEMENTS(rests); i++) {
         g_autofree char *path = guest_document_path(number, rests[i]);
         const StoreDocument *document = store_get(documents->store, path);

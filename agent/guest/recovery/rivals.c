@@ -7,7 +7,9 @@
 #include "agent/guest/inventory/missing.h"
 #include "agent/guest/inventory/supervisor.h"
 #include "agent/guest/recovery/originals.h"
+#include "agent/guest/recovery/sharing.h"
 #include "backend/base/error.h"
+#include "backend/storage/filesystem/layer.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/results.h"
 
@@ -166,6 +168,36 @@ static json_t *list_suspects(const GuestTable *table, const GuestContender *cont
         JSON_EACH (number, guest_writers_find(table->rivals->writers, disk))
             add_suspect(table, contender, (int)json_integer_value(number), disk, suspects);
     return suspects;
+}
+
+static GuestSharing describe_sharing(const GuestContender *contender, Rival suspect)
+{
+    return (GuestSharing){guest_number_in_id(contender->id), guest_number_in_id(suspect.id),
+                          suspect.disk};
+}
+
+static gboolean may_run_beside(const GuestTable *table, const GuestContender *contender,
+                               Rival suspect)
+{
+    if (!suspect.disk)
+        return FALSE;
+
+    /* Two kernels cannot both mount it. */
+    if (!suspect.is_local && ext4_layer_is_container_mount(suspect.disk))
+        return FALSE;
+    return guest_sharing_is_established(table, table->rivals->writers,
+                                        describe_sharing(contender, suspect));
+}
+
+/* Like list_suspects(), but only those that stand in the way of a start. */
+static json_t *list_opponents(const GuestTable *table, const GuestContender *contender)
+{
+    json_t *opponents = json_array();
+    g_autoptr(json_t) suspects = list_suspects(table, contender);
+    WIRE_EACH (rival_of, suspect, suspects)
+        if (!may_run_beside(table, contender, suspect))
+            (void)json_array_append(opponents, suspect.json);
+    return opponents;
 }
 
 /* ---- the proof ---- */
@@ -353,7 +385,7 @@ void guest_rivals_ask(GuestTable *table, const GuestContender *contender,
     if (note_start(table, contender))
         question->id = g_strdup(contender->id);
 
-    g_autoptr(json_t) suspects = list_suspects(table, contender);
+    g_autoptr(json_t) suspects = list_opponents(table, contender);
     find_rival(table->agent, suspects, answer_question, question);
 }
 
@@ -393,7 +425,7 @@ static char *describe_conflict(const Guest *guest, const char *node, Rival rival
 {
     if (rival.disk)
         return g_strdup_printf("%s %s here on %s and %s %s on %s both run, and both write to "
-                               "%s: stop one of them at once",
+                               "%s: stop one of them at once, unless they are made to share it",
                                guest->id, guest->summary->name, node, rival.id, rival.name,
                                rival.node, rival.disk);
     return g_strdup_printf("%s runs twice, here on %s as %s and on %s as %s, and both write to "
@@ -458,6 +490,12 @@ static void watch_guest(GuestRivals *self, const Guest *guest)
         forget_guest(self, native);
         return;
     }
+
+    WIRE_EACH (rival_of, suspect, suspects)
+        if (suspect.disk && !suspect.is_lost)
+            guest_sharing_record(self->table, self->writers,
+                                 describe_sharing(&contender, suspect));
+
     if (json_equal(suspects, json_object_get(self->suspects, native)))
         return;
 

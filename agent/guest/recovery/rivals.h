@@ -4,7 +4,7 @@
  * A rival is a running or paused guest with another number that is the same guest, or writes
  * one of the same disks (writers.h). Two are the same guest if they have one native identifier
  * and one UUID. Equal paths on two nodes are one disk if their storage is shared, or if a probe
- * file shows it (disks/refs.h).
+ * file shows it (disks/refs.h). A start overlooks the data disks of sharing.h.
  *
  * Other nodes' guests count with their last known state, even while the node is offline. Those
  * that are missing, or whose node has left or is fenced, do not run.

@@ -56,6 +56,32 @@ json_t *guest_list_written_disks(const GuestSpec *spec)
     return locations;
 }
 
+static gboolean is_data_disk(const GuestSpec *spec, const GuestDiskSpec *disk)
+{
+    if (disk->path)
+        return !g_str_equal(disk->path, "/");
+    if (disk->format && !g_str_equal(disk->format, "raw"))
+        return FALSE;
+
+    for (const GuestDiskSpec *earlier = spec->disks; earlier != disk; earlier = earlier->next)
+        if (!earlier->cdrom && !earlier->seed)
+            return TRUE;
+    return FALSE;
+}
+
+static json_t *list_data_disks(const GuestSpec *spec)
+{
+    json_t *locations = json_array();
+    for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
+        if (!is_exclusive(spec, disk) || !is_data_disk(spec, disk))
+            continue;
+
+        g_autofree char *location = name_location(disk);
+        wire_array_add(locations, location);
+    }
+    return locations;
+}
+
 /* Returns NULL if there is no such guest. */
 static json_t *read_writer(const GuestDocuments *documents, int number)
 {
@@ -71,8 +97,11 @@ static json_t *read_writer(const GuestDocuments *documents, int number)
         return guest_writer_json(&(GuestWriter){.native = record.native});
 
     g_autoptr(json_t) disks = guest_list_written_disks(spec);
-    return guest_writer_json(&(GuestWriter){
-        .native = record.native, .uuid = spec->uuid, .disks = wire_strings_from_json(disks)});
+    g_autoptr(json_t) data = list_data_disks(spec);
+    return guest_writer_json(&(GuestWriter){.native = record.native,
+                                            .uuid = spec->uuid,
+                                            .disks = wire_strings_from_json(disks),
+                                            .data = wire_strings_from_json(data)});
 }
 
 /* ---- the index ---- */

@@ -8,8 +8,10 @@
 #include "agent/guest/inventory/guests.h"
 #include "backend/guest/spec/spec.h"
 
-/* uuid: of its definition. disks: see guest_list_written_disks(). */
-#define GUEST_WRITER(X) X(STRING, native) X(STRING, uuid) X(STRINGS, disks)
+/* uuid: of its definition. disks: see guest_list_written_disks(). data: those of them that
+ * two guests can share: a container's volumes but its root, and a VM's raw disks but its first.
+ */
+#define GUEST_WRITER(X) X(STRING, native) X(STRING, uuid) X(STRINGS, disks) X(STRINGS, data)
 WIRE_STRUCT(GuestWriter, guest_writer, GUEST_WRITER)
 
 /* Returns a new array with the locations of the roots and disks that the guest must have to
