@@ -80,6 +80,20 @@ static gboolean is_newer_than_schedule(const Inquiry *inquiry, const Identity *a
            schedule_document(inquiry->document).since;
 }
 
+/* Unlike Gantry's own, an account may be of one node only, which a schedule need not run on. */
+static gboolean may_be_of_other_node(const Inquiry *inquiry)
+{
+    const uid_t uid = inquiry->stored->uid;
+    if (uid >= ACCOUNTS_FIRST_ID && uid <= ACCOUNTS_LAST_ID)
+        return FALSE;
+    if (!cluster_manager_corosync_conf(inquiry->agent->cluster))
+        return FALSE;
+
+    /* By default, a schedule that stays on one node was added there. */
+    const ScheduleDocument schedule = schedule_document(inquiry->document);
+    return g_strcmp0(schedule.node, inquiry->agent->node) != 0;
+}
+
 /* Before 0.6.0, a schedule has the name of who added it, and the UID of who last set its
  * parameters. In a cluster that UID may be of any node, so it can only confirm the name.
  * Returns one of the accounts, or NULL if the author is unknown. */
@@ -88,7 +102,7 @@ static Identity *guess_author(const Inquiry *inquiry, const Accounts *accounts)
     Identity *adder = accounts->named, *holder = accounts->numbered;
     if (adder->uid == inquiry->stored->uid)
         return adder;
-    if (!holder)
+    if (!holder || may_be_of_other_node(inquiry))
         return NULL;
 
     const gboolean is_gone =
