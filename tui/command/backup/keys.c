@@ -1,14 +1,12 @@
 #include "tui/command/backup/keys.h"
 
 #include "backend/wire/params/backup.h"
+#include "backend/wire/release/features.h"
 #include "tui/command/warning.h"
 
-static json_t *preview_removal(const CommandContext *cmd, GError **error)
+static json_t *preview_removal(const CommandContext *cmd, Connection *connection,
+                               GError **error)
 {
-    Connection *connection = command_find_connection(cmd, error);
-    if (!connection)
-        return NULL;
-
     json_t *params = command_params_for_method(cmd, cmd->method);
     wire_set_boolean(params, "preview", TRUE);
     return command_send_rpc(cmd, connection, cmd->method->name, params, error);
@@ -16,7 +14,11 @@ static json_t *preview_removal(const CommandContext *cmd, GError **error)
 
 static gboolean print_preview(const CommandContext *cmd, GError **error)
 {
-    g_autoptr(json_t) preview = preview_removal(cmd, error);
+    Connection *connection = command_find_connection(cmd, error);
+    if (!connection)
+        return FALSE;
+
+    g_autoptr(json_t) preview = preview_removal(cmd, connection, error);
     if (!preview)
         return FALSE;
 
@@ -27,15 +29,22 @@ static gboolean print_preview(const CommandContext *cmd, GError **error)
                               backup_key_remove_params(cmd->params).name);
 }
 
-/* The agent wants the key's name if its preview has warnings. */
+/* The agent wants the key's name if its preview has warnings. One with 0.5.0 would refuse it.
+ */
 static gboolean confirm_removal(const CommandContext *cmd, GError **error)
 {
-    g_autoptr(json_t) preview = preview_removal(cmd, error);
+    Connection *connection = command_find_connection(cmd, error);
+    if (!connection)
+        return FALSE;
+
+    g_autoptr(json_t) preview = preview_removal(cmd, connection, error);
     if (!preview)
         return FALSE;
 
     command_print_reply_warnings(preview);
-    if (json_array_size(json_object_get(preview, "warnings")) > 0)
+    const gboolean takes_name =
+        feature_is_in_release(FEATURE_THIS_RELEASE, connection_peer(connection)->agent);
+    if (takes_name && json_array_size(json_object_get(preview, "warnings")) > 0)
         return command_confirm_by_typing_name(cmd, error);
 
     Command removing = *cmd->command;
