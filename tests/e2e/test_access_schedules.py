@@ -148,6 +148,14 @@ def stored_by_0_5(lab):
 
 
 def other_nodes(lab):
+    add_user(lab, "gus")
+    lab.run("groupadd", "local-admins")
+    lab.run("gpasswd", "-a", "gus", "local-admins")
+    lab.rpc().call("role.set", who="@local-admins", role="admin")
+    caller = {"uid": int(lab.run("id", "-u", "gus")), "role": "admin", "pools": {}}
+    store_as_0_5(lab, {"old": {"when": "yearly", "method": "backup.run", "params": {"guest": "far"},
+                               "owner": "gus", "since": int(time.time()), "caller": caller}})
+
     lab("cluster")
     root = lab.agent_session()
     lab("guest", "node2", "ct", "far")
@@ -155,6 +163,8 @@ def other_nodes(lab):
     add(fred, "far", words=["guest=far"])
     add(fred, "any", "cluster.balance", [], node="any")
     same("schedules run on other nodes", ["done"] * 2, [run(lab, name) for name in ("far", "any")])
+    check("an admin's account is of one node", lab.try_run("id", "gus", node="node2").returncode != 0)
+    same("and his schedule of 0.5.0 runs on the other", "done", run(lab, "old"))
     root.call("user.remove", user="fred")
     is_skipped("until their author is removed", lab, "far", " fred", node="node2")
     holds("also on any node", "skipped: its author fred", run(lab, "any"))
