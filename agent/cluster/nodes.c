@@ -10,6 +10,7 @@
 #include "backend/net/link.h"
 #include "backend/wire/compat.h"
 #include "backend/wire/message.h"
+#include "backend/wire/release/version.h"
 #include "backend/wire/struct.h"
 #include "config.h"
 
@@ -445,4 +446,23 @@ char *cluster_nodes_find_older_than_release(const Store *store, const char *rele
 char *cluster_nodes_find_lacking(const Store *store, Feature feature, const char *only)
 {
     return cluster_nodes_find_older_than_release(store, feature_get_release(feature), only);
+}
+
+char *cluster_nodes_find_older(const Store *store)
+{
+    g_autoptr(GArray) nodes = read_stored_nodes(store);
+    ARRAY_EACH (const StoredNode, node, nodes)
+        if (!node->record.given.removed && wire_version_is_older(node->record.agent))
+            return g_strdup(node->name);
+    return NULL;
+}
+
+gboolean cluster_nodes_check_upgraded(const Store *store, const char *what, GError **error)
+{
+    g_autofree char *older = cluster_nodes_find_older(store);
+    if (older)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s needs Gantry %s on all nodes: upgrade %s first", what,
+                         GANTRY_VERSION, older);
+    return TRUE;
 }

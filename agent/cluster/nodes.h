@@ -69,6 +69,13 @@ const char *cluster_nodes_default_compat_mode(const Store *store);
 gboolean cluster_nodes_skipped_0_4(const Store *store);
 /* Returns the name (g_free) of a node whose agent has exactly that version, or NULL. */
 char *cluster_nodes_find_with_release(const Store *store, const char *release);
+
+/* The one guard of whatever a node with the previous release would misread. Offline members
+ * count too. The first returns the name (g_free) of such a node, or NULL. The second fails with
+ * WIRE_ERROR_STATE; what: "a backup's key", for "... needs Gantry X on all nodes". */
+char *cluster_nodes_find_older(const Store *store);
+gboolean cluster_nodes_check_upgraded(const Store *store, const char *what, GError **error);
+
 /* Returns the name (g_free) of a node whose agent lacks the feature, or NULL.
  * Gantry's preview release counts as older than 0.1.0. A non-NULL `only` checks just that
  * node. */

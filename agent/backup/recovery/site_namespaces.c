@@ -157,7 +157,7 @@ static gboolean is_older_job(SitePairing pairing, const char *job, const json_t 
 void backup_site_update_older_jobs(const Store *store, json_t *json)
 {
     const SitePairing pairing = site_pairing(json);
-    g_autofree char *lacking = cluster_nodes_find_lacking(store, FEATURE_THIS_RELEASE, NULL);
+    g_autofree char *lacking = cluster_nodes_find_older(store);
     if (lacking || !*pairing.as)
         return;
 

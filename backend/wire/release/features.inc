@@ -4,8 +4,6 @@
  * are a row in docs/upgrading.md, which tests/compat/features.py writes. INTERNAL() has no row:
  * users notice nothing, or that page covers it elsewhere. */
 
-INTERNAL(THIS_RELEASE, "0.6.0")
-
 FEATURE(RECOVERY_MARKS, "0.5.0", "Autostart without quorum",
         "A guest with a shared backup waits, since an older node would recover it without [a "
         "mark](nodes.md#the-mark-of-a-recovery). Add no such node while a member is down.")

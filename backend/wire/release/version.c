@@ -26,6 +26,11 @@ gboolean wire_version_is_older(const char *version)
     return version && g_ascii_isdigit(*version) && strverscmp(version, GANTRY_VERSION) < 0;
 }
 
+gboolean wire_version_is_too_old(const char *version)
+{
+    return wire_version_is_older(version) && strverscmp(version, WIRE_OLDEST_MEMBER) < 0;
+}
+
 void wire_version_add_upgrade_hint(GError *error, const char *node, const char *version)
 {
     if (!error)

@@ -3,8 +3,13 @@
 
 #include <glib.h>
 
+/* The oldest release that a member of a cluster may run beside this one: the previous one. */
+#define WIRE_OLDEST_MEMBER "0.5.0"
+
 /* Returns whether version ("0.1.0") is older than this program's. FALSE for NULL. */
 gboolean wire_version_is_older(const char *version);
+/* Likewise, whether it is older than WIRE_OLDEST_MEMBER. */
+gboolean wire_version_is_too_old(const char *version);
 
 /* An older agent rejects methods and parameters that were added later. If error (may be NULL),
  * from the agent of this node and version, could be such a rejection, adds both versions and

@@ -1,7 +1,7 @@
 #include "tui/command/backup/keys.h"
 
 #include "backend/wire/params/backup.h"
-#include "backend/wire/release/features.h"
+#include "backend/wire/release/version.h"
 #include "tui/command/warning.h"
 
 static json_t *preview_removal(const CommandContext *cmd, Connection *connection,
@@ -43,7 +43,7 @@ static gboolean confirm_removal(const CommandContext *cmd, GError **error)
 
     command_print_reply_warnings(preview);
     const gboolean takes_name =
-        feature_is_in_release(FEATURE_THIS_RELEASE, connection_peer(connection)->agent);
+        !wire_version_is_older(connection_peer(connection)->agent);
     if (takes_name && json_array_size(json_object_get(preview, "warnings")) > 0)
         return command_confirm_by_typing_name(cmd, error);
 

@@ -3,7 +3,7 @@
 #include "backend/base/io.h"
 #include "backend/wire/params/guest.h"
 #include "backend/wire/params/results.h"
-#include "backend/wire/release/features.h"
+#include "backend/wire/release/version.h"
 #include "tui/command/context.h"
 #include "tui/command/extra_parameters.h"
 #include "tui/command/guest/rfb.h"
@@ -83,7 +83,7 @@ gboolean command_exec(const CommandContext *cmd, GError **error)
     const TerminalOptions options = {
         .no_input = exec_arguments(cmd->params).no_input,
         .framed =
-            feature_is_in_release(FEATURE_THIS_RELEASE, connection_peer(connection)->agent)};
+            !wire_version_is_older(connection_peer(connection)->agent)};
     if (options.framed)
         wire_set_boolean(cmd->params, "framed", TRUE);
 
