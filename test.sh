@@ -198,7 +198,7 @@ check() { # TITLE COMMAND...: a step that counts as a test
 shell_scripts() {
     {
         grep -rlzP '\A#!/(usr/)?bin/(env )?(ba)?sh\b' ./*.sh .ci agent backend conf init tests tui \
-            debian/{*.{postinst,postrm,prerm},make-repository}
+            debian/{*.{preinst,postinst,postrm,prerm},make-repository}
         printf '%s\n' {conf,tests/{lib,e2e,vmlab},tui/command/install}/*.sh tests/lab/lib/* tests/kernel-lab/init init/network
     } | sort -u
 }
@@ -210,7 +210,6 @@ lint() {
     check "flake8" /usr/bin/python3 -m flake8 . tests/vmlab/{server,upgrade}
     check "each test and folder has a subject" subjects_check
     check "the code's shape" tests/lib/shape.sh
-    check "the manual's table of features" tests/compat/features.py
     check "advised packages and commands exist" tests/lib/advice.py build-test
     check "clang-format" find agent backend conf init man tests tui -name '*.[ch]' -exec clang-format --dry-run -Werror {} +
     check "clang-tidy" with_huge_pages tests/lib/tidy.py build-test

@@ -10,7 +10,7 @@
 #include "backend/store/stream.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/results.h"
-#include "backend/wire/release/features.h"
+#include "backend/wire/release/version.h"
 
 #include <string.h>
 
@@ -167,14 +167,12 @@ static void check_duplicate_host_uuid(const ClusterFacts *facts, const Membershi
         twin, node->name);
 }
 
-/* Of the agents that answer and watch the others, the one with the lowest node ID reports. */
+/* Of the agents that answer, the one with the lowest node ID reports. */
 static gboolean reports_silent_agents(const ClusterFacts *facts)
 {
     HASH_EACH (const ClusterClockSample, sample, facts->clocks) {
         const guint node = GPOINTER_TO_UINT(HASH_KEY(sample));
-        const gboolean watches = feature_is_in_release(FEATURE_AGENT_WATCH, sample->agent);
-        if (watches && node < facts->view->own &&
-            !cluster_clocks_agent_is_silent(facts->agents, node))
+        if (node < facts->view->own && !cluster_clocks_agent_is_silent(facts->agents, node))
             return FALSE;
     }
     return TRUE;
@@ -194,6 +192,20 @@ static void check_agent(const ClusterFacts *facts, const MembershipNode *node, G
     problem->raised_elsewhere = !reports_silent_agents(facts);
 }
 
+/* As the node says itself: its record names the old release until it has started. */
+static void check_release(const ClusterFacts *facts, const MembershipNode *node,
+                          GPtrArray *list)
+{
+    const ClusterClockSample *sample =
+        facts->clocks ? g_hash_table_lookup(facts->clocks, GUINT_TO_POINTER(node->id)) : NULL;
+    if (!node->member || !sample || !wire_version_is_too_old(sample->agent))
+        return;
+
+    add_problem(list, EVENT_ERROR, g_strdup_printf("cluster/release/%s", node->name),
+                node->name, WIRE_TOO_OLD_FORMAT ". Until then it gets no guests", node->name,
+                sample->agent);
+}
+
 static void add_node_problems(const ClusterFacts *facts, GPtrArray *list)
 {
     const MembershipView *view = facts->view;
@@ -201,6 +213,7 @@ static void add_node_problems(const ClusterFacts *facts, GPtrArray *list)
         g_autofree char *addresses = format_node_addresses(facts, node);
         add_link_down_problems(node, list);
         check_agent(facts, node, list);
+        check_release(facts, node, list);
         check_clock(facts, node, list);
         warn_if_corosync_conf_differs(facts, node, list);
         check_duplicate_host_uuid(facts, node, list);

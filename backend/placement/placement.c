@@ -41,14 +41,14 @@ static PlacementVerdict evaluate_node_for_guest(const PlacementNode *node,
         return PLACEMENT_LOST;
     if (node->unresponsive_reason)
         return PLACEMENT_SILENT;
+    if (node->outdated)
+        return PLACEMENT_OUTDATED;
     if (node->leaving)
         return PLACEMENT_LEAVING;
     if (node->ha_error && guest->ha)
         return PLACEMENT_HA_TROUBLE;
     if (node->maintenance && !guest->named)
         return PLACEMENT_MAINTENANCE;
-    if (node->ha_only_running && guest->purpose == PLACEMENT_FAILOVER && !guest->runs)
-        return PLACEMENT_ONLY_RUNNING;
     return result->violated_rule ? PLACEMENT_RULED_OUT
                                  : rate_node_by_missing_resources(guest, result, index);
 }
@@ -121,7 +121,7 @@ char *placement_why_node_unsuitable(const PlacementCluster *cluster,
         [PLACEMENT_COPIES] = "needs a copy of the disks",
         [PLACEMENT_UNKNOWN] = "could not tell whether it has what the guest needs",
         [PLACEMENT_TRIED] = "has failed to start the guest",
-        [PLACEMENT_ONLY_RUNNING] = "takes no stopped guests until it is upgraded",
+        [PLACEMENT_OUTDATED] = "takes no guests until it is upgraded",
         [PLACEMENT_MAINTENANCE] = "is in maintenance",
         [PLACEMENT_LEAVING] = "is going down",
         [PLACEMENT_LOST] = "is not seen"};

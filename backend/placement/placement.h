@@ -24,8 +24,7 @@ typedef struct {
     gboolean lost, leaving, maintenance;
     const char *unresponsive_reason; /* why the node's agent did not answer */
     const char *ha_error; /* why the node cannot run HA guests, e.g. it has no watchdog */
-    /* Node runs Gantry 0.1.0; failover must not send stopped guests. */
-    gboolean ha_only_running;
+    gboolean outdated;    /* its release is too old for a member */
     gint64 memory;
     gint64 running, stopped; /* total memory of the guests meant to run, and of stopped ones */
 } PlacementNode;
@@ -90,7 +89,7 @@ typedef enum {
     PLACEMENT_LACKS, /* this verdict and all later ones disqualify the node */
     PLACEMENT_RULED_OUT,
     PLACEMENT_NAMESAKE,
-    PLACEMENT_ONLY_RUNNING,
+    PLACEMENT_OUTDATED,
     PLACEMENT_MAINTENANCE,
     PLACEMENT_HA_TROUBLE,
     PLACEMENT_LEAVING,

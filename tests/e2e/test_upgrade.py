@@ -1,8 +1,11 @@
 #!/usr/bin/env python3
 # long: it builds the previous release
-"""test_upgrade.py - a cluster of three is upgraded node by node from the previous release, while it works."""
+"""test_upgrade.py - a cluster of three is upgraded node by node from the previous release, while it works.
+The commands of that release's manual still work."""
 import contextlib
 import json
+import pathlib
+import re
 import subprocess
 import threading
 
@@ -11,6 +14,9 @@ import releases
 from lib import becomes, check, proves, same, until
 from terminal import Terminal
 
+CHANGELOG = pathlib.Path(lib.HERE, "../../CHANGELOG.md")
+# A command of the old manual that fails now, and the words with which the changelog gives its step.
+STEPS = {"--compat": "The setting `compat` is gone"}
 NODES = ["node1", "node2", "node3"]
 VM = """
 qemu-img create -q -f qcow2 "$2/$1.qcow2" 8M
@@ -202,11 +208,27 @@ def afterwards(site):
         lambda: "running" in (site.lab.domstate("stay3", "node1"), site.lab.domstate("stay3", "node2"))))
 
 
-def test(lab):
+def rolling(lab):
     site = Site(lab)
-    fill(site)
-    upgrade(site)
-    afterwards(site)
+    try:
+        fill(site)
+        upgrade(site)
+        afterwards(site)
+    finally:
+        lab.closing.close()
+        lab("down")
 
 
-lib.run(test, nodes=0)
+def old_manual(_lab):
+    """The release's own test runs its pages' commands, here with today's build."""
+    test = releases.build().parent / "tests/e2e/test_manual.py"
+    with subprocess.Popen([test], stdout=subprocess.PIPE, text=True) as process:
+        results = re.findall(r"(?m)^(not )?ok \d+ - (.*)\n((?:#.*\n)*)", process.stdout.read())
+
+    check("it has run the pages", len(results) > 100, results)
+    for failed, what, details in results:
+        step = next((words for command, words in STEPS.items() if command in what), None)
+        check(what, not failed or (step and step in " ".join(CHANGELOG.read_text().split())), details)
+
+
+lib.run_cases([rolling, old_manual], nodes=0)

@@ -87,9 +87,8 @@ typedef struct {
     GuestKind kind;
     char *id, *name, *native, *node, *from;
     GuestState state;
-    gint64 memory;           /* bytes; 0: not read from its definition yet */
-    gboolean is_application; /* read together with `memory` */
-    gboolean is_restoring;   /* the same; its live restore has not ended */
+    gint64 memory;         /* bytes; 0: not read from its definition yet */
+    gboolean is_restoring; /* read with `memory`; its live restore has not ended */
 } HaOwner;
 
 /* The state of placement/rule_repair.c. */

@@ -11,16 +11,15 @@
 #include "agent/task/manager.h"
 #include "backend/base/error.h"
 #include "backend/guest/backup/live.h"
-#include "backend/guest/spec/application.h"
 #include "backend/wire/params/node.h"
+#include "backend/wire/release/version.h"
 
 /* Caps a guest's memory, so that sums cannot overflow whatever the definitions say. */
 #define MEMORY_MAX (G_GINT64_CONSTANT(1) << 44)
 
 /* ha/status/NODE. trouble: why the node cannot run HA guests. memory: what its guests without a
  * memory limit use beyond HA_MEMORY_STEP each. migrating: see
- * ha_find_node_with_running_migration(). storages: see ha_storage_list_faults(). Version
- * 0.1.0 does not write this document. */
+ * ha_find_node_with_running_migration(). storages: see ha_storage_list_faults(). */
 #define HA_STATUS(X)                                                                           \
     X(STRING, trouble) X(INTEGER, memory) X(BOOLEAN, migrating) X(JSON, storages)
 WIRE_STRUCT(HaStatus, ha_status, HA_STATUS)
@@ -122,7 +121,6 @@ static gint64 guest_memory_size(const HaManager *manager, HaOwner *owner)
     if (owner->memory)
         return owner->memory;
     g_autoptr(GuestSpec) spec = ha_read_guest_spec(manager, owner->kind, owner->number);
-    owner->is_application = guest_is_application(spec);
     owner->is_restoring =
         spec && spec->definition && live_restore_is_in_definition(spec->definition);
     owner->memory = spec && spec->memory > 0 ? MIN(spec->memory, MEMORY_MAX) : HA_MEMORY_STEP;
@@ -143,18 +141,6 @@ static const char *find_state_of_own_node(const HaOwner *owner, const PlacementG
     if (is_saved && guest->purpose == PLACEMENT_FAILOVER)
         return "its saved memory";
     return NULL;
-}
-
-/* An older node cannot report that it lacks this. */
-static const char *find_missing_release(const HaManager *manager, const HaOwner *owner,
-                                        const char *node)
-{
-    if (!owner || !owner->is_application)
-        return NULL;
-
-    g_autofree char *older =
-        cluster_nodes_find_lacking(manager->agent->store, FEATURE_APPLICATIONS, node);
-    return older ? "Gantry 0.4.0, for the application's init" : NULL;
 }
 
 static guint32 node_bitmask(const HaManager *manager, const char *node)
@@ -206,7 +192,7 @@ PlacementGuest ha_placement_build_guest_input(const HaManager *manager, int numb
         const char *local = find_state_of_own_node(owner, &guest, node);
         gap->disks = local ? local : disks;
         gap->disks_absent = !local && disks != look.unreached && disks != look.shared;
-        gap->others = look.lacks ? look.lacks : find_missing_release(manager, owner, node);
+        gap->others = look.lacks;
         if (purpose != PLACEMENT_MIGRATION)
             gap->loss = replica_expected_age_at_next_run(replica, node);
         if (namesake)
@@ -235,7 +221,8 @@ static PlacementNode build_placement_node(const HaManager *manager, const char *
                            .leaving = ha_node_shutdown_state(agent->store, name) != HA_STAYS,
                            .maintenance = ha_maintenance_since(agent->store, name) > 0,
                            .ha_error = status.trouble,
-                           .ha_only_running = json_object_size(stored) == 0,
+                           .outdated =
+                               wire_version_is_too_old(wire_get_string(known, "agent", NULL)),
                            .memory = wire_get_integer(known, "memory", 0),
                            .running = status.memory};
 }

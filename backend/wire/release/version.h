@@ -5,6 +5,10 @@
 
 /* The oldest release that a member of a cluster may run beside this one: the previous one. */
 #define WIRE_OLDEST_MEMBER "0.5.0"
+/* The refusal of a larger step. It takes the node's name and its version. */
+#define WIRE_TOO_OLD_FORMAT                                                                    \
+    "%s runs Gantry %s, and the nodes of a cluster may differ by one release: upgrade all "    \
+    "older nodes to " WIRE_OLDEST_MEMBER " first"
 
 /* Returns whether version ("0.1.0") is older than this program's. FALSE for NULL. */
 gboolean wire_version_is_older(const char *version);

@@ -73,13 +73,16 @@ static void test_least_overcommitted_node(void)
     g_assert_cmpint(placed_on(&view), ==, 2);
 }
 
-static void test_stopped_guest_avoids_old_nodes(void)
+static void test_outdated_node_gets_no_guest(void)
 {
     HaGuest guest = guest_of(1);
     HaView view = three_nodes(&guest);
-    guest.needs.runs = FALSE;
     view.nodes[1].out_at = LEASE_S(10);
-    view.cluster.nodes[2].ha_only_running = TRUE;
+    view.cluster.nodes[0].outdated = TRUE;
+    g_assert_cmpint(placed_on(&view), ==, 2);
+
+    view.cluster.nodes[0].outdated = FALSE;
+    view.cluster.nodes[2].outdated = TRUE;
     g_assert_cmpint(placed_on(&view), ==, 0);
 }
 
@@ -90,7 +93,6 @@ int main(int argc, char **argv)
     g_test_add_func("/plan/start-waits", test_start_waits);
     g_test_add_func("/plan/lingering-guest-stays", test_lingering_guest_stays);
     g_test_add_func("/plan/least-overcommitted-node", test_least_overcommitted_node);
-    g_test_add_func("/plan/stopped-guest-avoids-old-nodes",
-                    test_stopped_guest_avoids_old_nodes);
+    g_test_add_func("/plan/outdated-node-gets-no-guest", test_outdated_node_gets_no_guest);
     return g_test_run();
 }

@@ -98,7 +98,7 @@ static void test_gaps_refuse_by_purpose(void)
 static void test_missing_facts_refuse_nobody(void)
 {
     Case one = usual(PLACEMENT_FAILOVER);
-    one.cluster.nodes[1] = (PlacementNode){"b", .ha_only_running = TRUE};
+    one.cluster.nodes[1] = (PlacementNode){"b"};
     one.cluster.nodes[2].lost = TRUE;
     expect(&one, 1, "b can take it; c is not seen");
 }

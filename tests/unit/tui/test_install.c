@@ -1,5 +1,7 @@
 /* The plan of gantry install, from what machines say. */
 #include "backend/wire/message.h"
+#include "backend/wire/release/version.h"
+#include "config.h"
 #include "tui/command/install/plan.h"
 
 #include <string.h>
@@ -141,6 +143,15 @@ static void test_findings(void)
         {MEMBER "-quorate", "", "Obstacle: its cluster prod is not quorate"},
         {MEMBER "device yes", "", "Obstacle: its cluster has a quorum device"},
         {MEMBER "member node3|installed 0.1.0", "", "Warning: node3 is in its cluster too"},
+        {MEMBER "member node3|installed 0.4.0|-version|version " GANTRY_VERSION, "",
+         "Obstacle: host1 runs Gantry 0.4.0, and the nodes of a cluster may differ"},
+        {MEMBER "member node3|installed " WIRE_OLDEST_MEMBER
+                "|runs node3 0.4.0|-version|version " GANTRY_VERSION,
+         "", "Obstacle: node3 runs Gantry 0.4.0"},
+        {MEMBER "member node3|installed 0.4.0|-version|version " WIRE_OLDEST_MEMBER, "",
+         "upgrade Gantry 0.4.0 to " WIRE_OLDEST_MEMBER},
+        {MEMBER "installed 0.1.0|-version|version " GANTRY_VERSION, "",
+         "upgrade Gantry 0.1.0 to " GANTRY_VERSION},
         {"", "-address|address eno1 198.51.100.2/24 static",
          "Obstacle: it has no address in the network of 192.0.2.1"},
         {"", "-address|address eno1 192.0.2.2/24 dynamic",

@@ -5,6 +5,7 @@
 #include "backend/wire/params/cluster.h"
 #include "backend/wire/params/guest.h"
 #include "backend/wire/params/results.h"
+#include "backend/wire/release/version.h"
 #include "backend/wire/task.h"
 #include "tui/command/cluster/invite.h"
 #include "tui/command/cluster/numbers.h"
@@ -95,8 +96,7 @@ static json_t *await_quorate_status(const Join *join, GError **error)
     }
 }
 
-/* Returns the guests that the agent has on record, for all nodes or for one. Returns NULL for
- * an agent that is too old. */
+/* Returns the guests that the agent has on record, for all nodes or for one; or NULL. */
 static json_t *fetch_guests(const Join *join, Connection *connection, const char *node)
 {
     g_autoptr(json_t) answer = command_call_rpc(
@@ -216,8 +216,28 @@ static gboolean check_node_name_unused(const Join *join, const char *name, GErro
                      name, join->cluster, whose);
 }
 
+static gboolean check_release(const char *node, const char *version, GError **error)
+{
+    if (wire_version_is_too_old(version))
+        return wire_fail(error, WIRE_ERROR_STATE, "no node can join: " WIRE_TOO_OLD_FORMAT,
+                         node, version);
+    return TRUE;
+}
+
+static gboolean check_releases(const Join *join, Connection *joiner, GError **error)
+{
+    WIRE_EACH (member_item, node, join->status.nodes)
+        if (!check_release(node.name, wire_get_string(node.json, "agent", NULL), error))
+            return FALSE;
+
+    return check_release(connection_name(joiner), connection_peer(joiner)->agent, error);
+}
+
 static gboolean inspect_joiner(Join *join, Connection *connection, GError **error)
 {
+    if (!check_releases(join, connection, error))
+        return FALSE;
+
     JoiningNode *joiner = g_new0(JoiningNode, 1);
     joiner->connection = connection;
     joiner->name = connection_name(connection);
@@ -299,11 +319,8 @@ static void append_backup_keys(GString *text, const Join *join, const JoiningNod
     g_autoptr(json_t) answer =
         command_call_rpc(join->cmd, joiner->connection, "backup.keys", NULL, NULL);
     JSON_EACH (key, json_object_get(answer, "keys"))
-        g_string_append_printf(
-            text,
-            "\n%s has the backup key %s, which the cluster gets. Before Gantry "
-            "0.4.0, a node loses it instead: save it with 'gantry backup key-export'.\n",
-            joiner->name, wire_get_string(key, "name", ""));
+        g_string_append_printf(text, "\n%s has the backup key %s, which the cluster gets.\n",
+                               joiner->name, wire_get_string(key, "name", ""));
 }
 
 static void print_plan(const Join *join)

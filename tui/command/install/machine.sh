@@ -120,6 +120,9 @@ probe_gantry() { # ADMIN
     version_of gantry-agent | say_each installed
     [ -n "$(version_of gantry-agent)" ] || [ -e $place ] || command -v gantryd | say_each unpackaged
     ! has gantry || ask whoami >/dev/null || say silent yes
+    ask cluster nodes |
+        awk -F'"' '$2 == "name" {name = $4} $2 == "agent" {agent = $4} /}/ && agent {print name, agent; agent = ""}' |
+        say_each runs
     ! ask storage ls | grep -q '"id":' || say storage yes
     ! ask api network.list | grep -q '"in_force":' || say trial yes
     [ -n "$1" ] && [ "$1" != root ] || return 0

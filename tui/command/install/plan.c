@@ -3,6 +3,7 @@
 #include "backend/base/text.h"
 #include "backend/net/private_bridge.h"
 #include "backend/wire/message.h"
+#include "backend/wire/release/version.h"
 #include "tui/command/network/network.h"
 
 #include <string.h>
@@ -252,6 +253,33 @@ static void check_apt_mirror(HostInstallPlan *machine)
                               remedy);
 }
 
+static gboolean refuse_if_too_old(HostInstallPlan *machine, const char *node,
+                                  const char *version)
+{
+    if (!wire_version_is_too_old(version))
+        return FALSE;
+
+    plan_add_obstacle(machine, WIRE_TOO_OLD_FORMAT, node, version);
+    return TRUE;
+}
+
+/* A single node upgrades from any release, and older packages may be the step between. */
+static void check_release_step(HostInstallPlan *machine)
+{
+    const char *const *members = host_facts_get_values(machine->facts, "member");
+    if (!members[0] || !members[1] || wire_version_is_older(GET(machine, "version")))
+        return;
+    if (refuse_if_too_old(machine, machine->host, GET(machine, "installed")))
+        return;
+
+    for (const char *const *line = host_facts_get_values(machine->facts, "runs"); *line;
+         line++) {
+        g_auto(GStrv) words = g_strsplit(*line, " ", 2);
+        if (words[0] && refuse_if_too_old(machine, words[0], words[1]))
+            return;
+    }
+}
+
 static void plan_packages(HostInstallPlan *machine)
 {
     if (HAS(machine, "unpackaged"))
@@ -274,6 +302,7 @@ static void plan_packages(HostInstallPlan *machine)
 
     check_disk_space(machine);
     add_apt_obstacles(machine);
+    check_release_step(machine);
 
     GString *text = g_string_new(NULL);
     gint64 others = host_facts_get_number(machine->facts, "others");
