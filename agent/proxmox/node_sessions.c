@@ -3,7 +3,6 @@
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/client/call.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/results.h"
 
@@ -472,7 +471,7 @@ static void call_agents(ProxmoxAgentCall *calls, guint count, gpointer user)
     agents->pending = NULL;
 }
 
-/* Returns the agent's hello reply, refreshing the members and `compat`, which can change. */
+/* Returns the agent's hello reply, refreshing the members, which can change. */
 static json_t *get_cached_agent_hello_reply(gpointer user, GError **error)
 {
     ApiNodeSessions *agents = user;
@@ -489,9 +488,6 @@ static json_t *get_cached_agent_hello_reply(gpointer user, GError **error)
 
     wire_json_unref_and_set(&agents->greeting, json_copy(own->greeting));
     const NodeItem node = node_item(json_array_get(json_object_get(listed, "nodes"), 0));
-    if (node.json)
-        compat_set_emulated_release(
-            compat_mode_of_agent(node.agent, node.compat, node.compat_mode));
     if (node.peers)
         json_object_set_new(agents->greeting, "peers", json_deep_copy(node.peers));
     agents->refreshed = now;

@@ -3,7 +3,6 @@
 #include "backend/base/error_quote.h"
 #include "backend/base/error_reason.h"
 #include "backend/base/error_remedy.h"
-#include "backend/base/error_reported.h"
 #include "backend/base/error_trace.h"
 #include "backend/base/text.h"
 
@@ -13,8 +12,6 @@ typedef struct {
     char *field, *holder;
     WireReason reason;
     json_t *remedy, *quote;
-    gboolean recoded; /* `reported` is set */
-    WireErrorCode reported;
 } WireErrorPrivate;
 
 static void wire_error_private_init(WireErrorPrivate *private)
@@ -187,22 +184,6 @@ WireErrorCode wire_error_code(const GError *error)
         error->code >= WIRE_ERROR_COUNT)
         return WIRE_ERROR_FAILED;
     return (WireErrorCode)error->code;
-}
-
-void wire_error_set_reported_code(GError *error, WireErrorCode code)
-{
-    if (!error || error->domain != WIRE_ERROR)
-        return;
-
-    wire_error_get_private(error)->recoded = TRUE;
-    wire_error_get_private(error)->reported = code;
-}
-
-WireErrorCode wire_error_get_reported_code(const GError *error)
-{
-    if (error && error->domain == WIRE_ERROR && wire_error_get_private(error)->recoded)
-        return wire_error_get_private(error)->reported;
-    return wire_error_code(error);
 }
 
 const char *wire_error_name(WireErrorCode code)

@@ -26,8 +26,7 @@
  * `keep` without `commit` ends a dry run: each agent has validated the text and discards it.
  *
  * `restores` marks a text that restores a link to its earlier state. Agents accept it even if
- * their host no longer has the address. Version 0.1.0 ignores the field and checks the
- * address. */
+ * their host no longer has the address. */
 #pragma once
 
 #include <glib.h>

@@ -66,7 +66,7 @@ static gboolean fail_writer(IsoWriter *writer, const char *path, GError **error)
 }
 
 /* Linux reads ahead of a CD's last file, so an image ends with zeros. They give it the size of
- * xorriso's image, which scripts of 0.4.0 see in 'qm config'. Returns FALSE with errno. */
+ * xorriso's image. Returns FALSE with errno. */
 static gboolean pad_image(int image, json_t *files)
 {
     size_t size = OVERHEAD_MIN;

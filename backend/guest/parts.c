@@ -42,8 +42,6 @@ static GuestPartPolicy find_cell(const GuestTransition *transition, guint more)
 {
     const GuestPart *part = transition->part;
     const GuestOperation operation = transition->operation;
-    if (transition->as_0_2 && operation == GUEST_OP_RESTORE_OVER && part->over_in_0_2)
-        return part->over_in_0_2;
     if (transition->returns && part->travels)
         return GUEST_PART_CARRIED;
 
@@ -473,8 +471,7 @@ const GuestPart guest_parts[] = {
     /*                        clone  rollback over     restore migrate replica */
     {"disks and hardware",   {CARRY, CARRY,   CARRY,   CARRY,  CARRY,  CARRY}},
     {"bound directories",    {CARRY, CARRY,   CARRY,   CARRY,  CARRY,  CARRY}, .apply = report_bound_directories},
-    {"disks not in source",  {DROP,  DROP,    KEEP,    DROP,   CARRY,  DROP},  .apply = keep_or_warn_of_disks_not_backed_up,
-                                                                               .over_in_0_2 = DROP},
+    {"disks not in source",  {DROP,  DROP,    KEEP,    DROP,   CARRY,  DROP},  .apply = keep_or_warn_of_disks_not_backed_up},
     {"storage of each disk", {CARRY, KEEP,    SETTING, CARRY,  CARRY,  CARRY}, .apply = choose_restored_disk_storages},
     {"container format",     {CARRY, KEEP,    SETTING, CARRY,  CARRY,  CARRY}},
     {"backup selection",     {CARRY, SETTING, SETTING, CARRY,  CARRY,  CARRY}, .disk_fields = "no_backup",
@@ -504,8 +501,7 @@ const GuestPart guest_parts[] = {
     {"own address in rules", {RENEW, KEEP,    SETTING, CARRY,  CARRY,  CARRY}},
     {"forwarded ports",      {DROP,  KEEP,    KEEP,    OPTION, CARRY,  CARRY}, .apply = warn_of_dropped_forwards,
                                                                                .keys = "forwards"},
-    {"tags and notes",       {DROP,  KEEP,    SETTING, CARRY,  CARRY,  CARRY}, .keys = "tags notes description",
-                                                                               .over_in_0_2 = KEEP},
+    {"tags and notes",       {DROP,  KEEP,    SETTING, CARRY,  CARRY,  CARRY}, .keys = "tags notes description"},
     {"pool",                 {DROP,  KEEP,    KEEP,    CARRY,  CARRY,  CARRY}, .keys = "pool", .exceptions = {
      {GUEST_IF_IMPORTED,     {USUAL, USUAL,   USUAL,   DROP,   USUAL,  USUAL}}}},
     {"protection",           {DROP,  KEEP,    REFUSE,  DROP,   CARRY,  CARRY}, .keys = "protection", .exceptions = {

@@ -63,7 +63,6 @@ typedef struct {
     const json_t *facts;    /* source guest's metadata outside its definition: GuestPart.keys */
     const json_t *storages; /* the storage catalog; may be NULL */
     gboolean old_settings;
-    gboolean as_0_2;     /* a restore in place follows GuestPart.over_in_0_2 */
     gboolean returns;    /* the guest comes back from another site: see GuestPart.travels */
     guint circumstances; /* those GuestCircumstances that the specs do not show */
     WireStrings omitted; /* the locations of the disks that a replica lacks */
@@ -89,8 +88,6 @@ typedef struct GuestPart {
     /* Custom handling for this part of a guest; runs before its fields are copied. May be
      * NULL. */
     void (*apply)(GuestTransition *transition, GuestPartPolicy policy);
-    /* What a restore in place did in 0.2.0, where that is not what old_settings does. */
-    GuestPartPolicy over_in_0_2;
     /* A guest that returns has the backup's, which is newer than its original's. */
     gboolean travels;
     GuestPartException exceptions[2]; /* the first that applies counts */

@@ -21,7 +21,7 @@
  *    members   {"version","own","port","authkey","lease","longest","watchdog","pair",
  *              "nodes":[{"id","name","addresses":[...]}]}: cluster settings; times in seconds
  *    lease     {"wanted","usual","allowed","before"}: LeaseTimes, in seconds. Overrides
- *              lease and longest in members, which are all that version 0.1.0 knows
+ *              lease and longest in members
  *    guests    [{"native","kind","session","runs","stray"}]: guests that may have processes
  *              here. session: the session of the claim, or 0. When runs changes, the keeper
  *              looks up the cgroup. A stray runs here but belongs elsewhere, and is killed
@@ -36,7 +36,7 @@
  *              of its two-node cluster (LEASE_SOLE)
  *    hold      the time until which this node may renew its own lease (LEASE_HOLD)
  *
- * The reply has the following keys; version 0.1.0 lacks those from idle on.
+ * The reply has the following keys.
  *
  *    held, session   whether this node holds a lease, and the lease's session number
  *    calm      no lease is about to change: lease_is_in_steady_state()

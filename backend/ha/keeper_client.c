@@ -127,7 +127,7 @@ static json_t *query_start_permission(const char *native, gboolean *runs)
 /* The keeper knows only HA guests, and none at all until the agent has told it, so the list on
  * disk counts too: *listed tells whether that has the guest. The agent updates the two
  * separately, so wait a little while only the list has it: `ha remove` does not wait for
- * a node that was absent or is not the guest's, and before 0.5.0 it waited for none. */
+ * a node that was absent or is not the guest's. */
 static json_t *query_keeper_and_list(const char *native, gboolean *runs, gboolean *listed)
 {
     Waiter waiter = waiter_with_retry_timeout(NULL, AGREE_SECONDS, AGREE_POLL_US);

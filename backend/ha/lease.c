@@ -255,13 +255,9 @@ static void handle_reply(Lease *lease, const LeaseEvent *event, LeaseActions *ac
     if (lease->phase == LEASE_REST)
         lease->is_sole = FALSE;
 
-    gboolean is_current = lease->asking && message->at > lease->changed;
-    if (message->time)
-        lease->nodes[event->from].limit = MAX(message->time, LEASE_SHORTEST);
-    else if (is_current && !message->renewed)
-        lease->nodes[event->from].limit =
-            lease->asking > lease->times.usual ? lease->times.usual : LEASE_SHORTEST;
+    lease->nodes[event->from].limit = MAX(message->time, LEASE_SHORTEST);
 
+    gboolean is_current = lease->asking && message->at > lease->changed;
     if (is_current && message->renewed) {
         lease->nodes[event->from].renewed = message->at;
         if (should_request_ha_lease(lease))

@@ -52,19 +52,19 @@ typedef struct {
     guint64 run; /* random number drawn when the requester started */
     gint64 at;   /* time of the request, by the requester's clock */
     /* In a request: the lease time to renew; 0: none. In a reply: the longest lease time that
-     * the voter wants requested; 0: not stated, as in version 0.1.0. */
+     * the voter wants requested. */
     gint64 time;
     guint32 out; /* reply only: bitmask of nodes whose grant from this voter has expired */
     gboolean is_answer;
     gboolean renewed;    /* reply only */
-    gboolean is_settled; /* reply only: the sender's LeaseStatus.is_settled; FALSE from 0.1.0 */
+    gboolean is_settled; /* reply only: the sender's LeaseStatus.is_settled */
 } LeaseMessage;
 
 /* Lease durations. They may differ between nodes and change at any time: a holder requests no
  * more than every voter allows, and its lease has the duration of the answered request. */
 typedef struct {
     gint64 wanted;  /* for this node's lease */
-    gint64 usual;   /* lease time to request if a voter refuses without stating its limit */
+    gint64 usual;   /* `ha.lease` */
     gint64 allowed; /* for other nodes' leases */
 } LeaseTimes;
 

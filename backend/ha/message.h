@@ -9,7 +9,7 @@
  *     18   8   at: time of the request
  *     26   8   time: lease duration
  *     34   4   out: bitmask of nodes whose grant from the sender has expired
- *     38   1   1: is_settled. Absent in version 0.1.0 */
+ *     38   1   1: is_settled */
 #pragma once
 
 #include "backend/ha/lease.h"

@@ -2,10 +2,8 @@
 
 #include "backend/base/each.h"
 #include "backend/base/error.h"
-#include "backend/base/error_reported.h"
 #include "backend/base/text.h"
 #include "backend/base/wait.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
@@ -182,17 +180,6 @@ static char *strip_rust_debug_text(const char *message)
     return g_strstrip(g_strjoinv("", parts));
 }
 
-/* Only clients get the old code of an unavailable datastore. Callers in this process would take
- * it for an empty list of backups, or for a damaged chunk. */
-static void report_code_of_0_2(GError *error, const Refusal *refusal, const char *text)
-{
-    if (refusal->status != 400 || refusal->code != WIRE_ERROR_UNAVAILABLE)
-        return;
-
-    wire_error_set_reported_code(error, strstr(text, "No such file") ? WIRE_ERROR_NOT_FOUND
-                                                                     : WIRE_ERROR_FAILED);
-}
-
 static gboolean check_http_status(guint status, guint expected, GBytes *reply, GError **error)
 {
     if (status == expected)
@@ -205,13 +192,8 @@ static gboolean check_http_status(guint status, guint expected, GBytes *reply, G
     g_autofree char *text = strip_rust_debug_text(wire_get_string(object, "message", plain));
     const Refusal refusal = classify_pbs_error(status, text);
 
-    wire_error_set(error, refusal.code, "%s (HTTP %u)%s", *text ? text : "request refused",
-                   status, refusal.remedy);
-    if (error && refusal.code == WIRE_ERROR_PARSE) /* the code that clients know for it */
-        wire_error_set_reported_code(*error, WIRE_ERROR_FAILED);
-    if (error && compat_emulates(COMPAT_ERROR_CODES))
-        report_code_of_0_2(*error, &refusal, text);
-    return FALSE;
+    return wire_fail(error, refusal.code, "%s (HTTP %u)%s", *text ? text : "request refused",
+                     status, refusal.remedy);
 }
 
 json_t *pbs_client_parse_reply(const PbsClient *client, GBytes *body, GError **error)

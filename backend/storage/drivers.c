@@ -194,9 +194,7 @@ gboolean storage_check_not_shrinking(const VolumeHandle *volume, guint64 now, gu
     if ((step ? (size + step - 1) / step * step : size) >= now)
         return TRUE;
     g_autofree char *name = volume_handle_display_name(volume), *text = size_format(now);
-    /* Scripts rely on Gantry 0.2.0's error codes; in it only thick LVM checked the size. */
-    const gboolean is_thick_lvm = g_str_equal(volume->driver->kind, "lvm");
-    return wire_fail_field(error, is_thick_lvm ? WIRE_ERROR_PARAMS : WIRE_ERROR_FAILED, "size",
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, "size",
                            "%s has a size of %s, and cannot shrink: the data at its end would "
                            "be lost. Give a larger size",
                            name, text);

@@ -109,7 +109,7 @@ def real_damage(lab):
     make_vm(lab, rpc, "cut")
     backup = back_up(rpc, "cut")
     lab.sh(f"truncate -s 100 {STORE}/{backup}/*.fidx")
-    refused("a truncated index fails a restore", "failed", "", rpc, "backup.restore", backup=backup)
+    refused("a truncated index fails a restore", "parse", "", rpc, "backup.restore", backup=backup)
     becomes("and marks its backup", "damaged", lambda: state(rpc, backup))
 
 

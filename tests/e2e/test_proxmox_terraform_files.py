@@ -128,7 +128,7 @@ def data_sources(lab, bpg, token):
     links = sorted(bpg("get", f"{NODE}/network"), key=lambda link: link["priority"])
     same("the provider would log in at the first address of the interfaces file", (lab("addr", "node1"), "eth0"),
          next((link["address"], link.get("bridge_ports")) for link in links if "address" in link))
-    same("users' groups are a text, as in version 0.1.0", [""], [one["groups"] for one in bpg("get", "access/users")])
+    same("users' groups are a text", [""], [one["groups"] for one in bpg("get", "access/users")])
     same("and kversion is the kernel's release", lab.run("uname", "-r"), bpg("get", f"{NODE}/status")["kversion"])
     same("a user reads", [], bpg("get", "access/users/terraform@pam")["groups"])
     holds("the role admin lists its privileges", ",VM.Allocate,",

@@ -28,7 +28,7 @@ def odd_sizes(site):
     for size, rounded in (5 * MIB + 1, 8 * MIB), (9 * MIB + 1, 12 * MIB):
         lib.done(f"a resize to {size} bytes", site.rpc, "volume.resize", volume=volume, size=size)
         same("gives whole extents", str(rounded), site.lab.run("blockdev", "--getsize64", "/dev/fast/odd"))
-    lib.refused("one extent less is refused", "failed", "cannot shrink", site.rpc, "volume.resize", volume=volume,
+    lib.refused("one extent less is refused", "params", "cannot shrink", site.rpc, "volume.resize", volume=volume,
                 size=8 * MIB)
     site.must("volume.delete", volume=volume, confirm=volume)
 

@@ -129,7 +129,7 @@ void ha_alone_act(HaWorld *world, guint node, gint64 now)
 {
     Machine *machine = &world->nodes[node];
     const LeaseEvent none = {.kind = LEASE_TICK};
-    if (machine->is_old || machine->is_noting || !machine->keeper_runs)
+    if (machine->is_noting || !machine->keeper_runs)
         return;
 
     if (machine->grant.kind == LEASE_HOLD ||
@@ -186,14 +186,10 @@ guint ha_alone_revisions(const Note *holds, const Claim *claim, guint writer)
 
 /* ---- people ---- */
 
-gboolean ha_alone_freeze(HaWorld *world, gint64 span)
+void ha_alone_freeze(HaWorld *world, gint64 span)
 {
-    for (guint node = 0; node < world->node_count; node++)
-        if (world->nodes[node].is_old)
-            return FALSE;
     ha_world_note(world, span ? "freezes all" : "thaws all", 0, HA_GUESTS);
     world->frozen = span ? world->now + span : 0;
-    return TRUE;
 }
 
 /* ---- what is promised ---- */
@@ -228,8 +224,7 @@ gboolean ha_alone_is_undisturbed(HaWorld *world, const char *when)
 static gboolean prove_freeze(HaWorld *world)
 {
     gint64 outage = 2 * world->lease;
-    if (!ha_alone_freeze(world, outage + LEASE_S(5 + random_below(&world->random, 30))))
-        return TRUE;
+    ha_alone_freeze(world, outage + LEASE_S(5 + random_below(&world->random, 30)));
 
     ha_alone_watch(world, LEASE_NODES_MAX);
     ha_world_pass_time(world, LEASE_S(1));
@@ -242,7 +237,7 @@ static gboolean prove_freeze(HaWorld *world)
     world->device.cut = 0;
     ha_world_pass_time(world, LEASE_S(5));
 
-    (void)ha_alone_freeze(world, 0);
+    ha_alone_freeze(world, 0);
     ha_world_pass_time(world, LEASE_S(5));
     return ha_alone_is_undisturbed(world, "the network was down during a freeze");
 }

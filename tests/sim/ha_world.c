@@ -288,10 +288,10 @@ static void work_on_network(HaWorld *world, guint node)
     switch (random_below(&world->random, 8)) {
     case 0:
     case 1:
-        (void)ha_alone_freeze(world, LEASE_S(random_below(&world->random, 30)));
+        ha_alone_freeze(world, LEASE_S(random_below(&world->random, 30)));
         break;
     case 2:
-        (void)ha_alone_freeze(world, 0);
+        ha_alone_freeze(world, 0);
         break;
     case 3:
         world->lagging = random_once_in(&world->random, 2) ? 0 : 1U << node;
@@ -465,7 +465,7 @@ static void heal_pair(HaWorld *world)
 
     for (guint node = 0; node < world->node_count; node++) {
         Machine *machine = &world->nodes[node];
-        machine->is_old = machine->lacks_watchdog = machine->lease.is_pinned = FALSE;
+        machine->lacks_watchdog = machine->lease.is_pinned = FALSE;
     }
 }
 
@@ -492,8 +492,7 @@ static void heal(HaWorld *world)
 static gboolean takes_stopped(const HaWorld *world, guint lost)
 {
     for (guint node = 0; node < world->node_count; node++)
-        if (node != lost && world->members & 1U << node && !world->nodes[node].is_old &&
-            !world->nodes[node].lacks_watchdog)
+        if (node != lost && world->members & 1U << node && !world->nodes[node].lacks_watchdog)
             return TRUE;
     return FALSE;
 }
@@ -598,7 +597,6 @@ HaWorld *ha_world_new(guint64 seed, guint nodes, gboolean is_traced)
 
     world->lease = LEASE_SHORTEST + random_below(&world->random, 6) * LEASE_S(1);
     world->usual = world->setting = world->lease;
-    gboolean is_mixed = random_once_in(&world->random, 3);
     world->nodes[0].lacks_watchdog = random_once_in(&world->random, 6);
     guint homes = 1 + random_below(&world->random, world->node_count); /* of guests, at first */
 
@@ -620,7 +618,6 @@ HaWorld *ha_world_new(guint64 seed, guint nodes, gboolean is_traced)
         Machine *machine = &world->nodes[node];
         /* Clocks are wrong by up to one second in a thousand. */
         machine->rate = 1 + ((double)random_below(&world->random, 2001) - 1000) / 1e6;
-        machine->is_old = is_mixed && random_once_in(&world->random, 2);
         machine->stored = world->usual;
         /* One that is outside was a member once. */
         machine->members = world->members | 1U << node;

@@ -9,8 +9,8 @@
  * What happens to nodes: power off, freeze of the whole machine, a keeper that is stopped,
  * killed and started again, processes that do not die, a hung agent, guests that do not start.
  * People start, stop and move guests in between, restart and shut down machines, which say so,
- * and nodes join and leave. The lease is made longer and shorter. Some keepers are of version
- * 0.1.0 until they are restarted, a node may have no watchdog, and guests that are killed leave
+ * and nodes join and leave. The lease is made longer and shorter. A
+ * node may have no watchdog, and guests that are killed leave
  * writes in the cache, which may take long or never get out. Some clusters are, or become, two
  * nodes with a quorum device, which may be lost. People freeze high availability, and thaw it.
  *
@@ -110,7 +110,7 @@ typedef struct {
     double rate; /* of its clock */
     gint64 offset;
     gboolean member, keeper_runs, agent_hangs;
-    gboolean is_old, lacks_watchdog;
+    gboolean lacks_watchdog;
     LeaseTimes times;                      /* as its keeper was told */
     gint64 stored;                         /* on its disk: agent/ha/lease_time.h */
     gboolean goes_down;                    /* on purpose: the mark in memory that it said so */
@@ -194,8 +194,8 @@ void ha_alone_act(HaWorld *world, guint node, gint64 now);
 void ha_alone_write(HaWorld *world, Event *event);
 /* Stands for the revisions of the holds that are conditions of a write over that claim. */
 guint ha_alone_revisions(const Note *holds, const Claim *claim, guint writer);
-/* 0 thaws. FALSE: it is refused, as a node is of version 0.1.0. */
-gboolean ha_alone_freeze(HaWorld *world, gint64 span);
+/* 0 thaws. */
+void ha_alone_freeze(HaWorld *world, gint64 span);
 /* The guests that run now, on all nodes but one, must be found running still. */
 void ha_alone_watch(HaWorld *world, guint except);
 gboolean ha_alone_is_undisturbed(HaWorld *world, const char *when);

@@ -4,7 +4,6 @@
 #include "agent/proxmox/routes/upid.h"
 #include "backend/base/error_reason.h"
 #include "backend/base/text.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/method.h"
 
 #include <string.h>
@@ -89,8 +88,6 @@ void proxmox_warn_of_failed_call(const ProxmoxCall *call, const char *node, cons
     case WIRE_ERROR_NOT_FOUND:
     case WIRE_ERROR_NOT_ALLOWED:
     case WIRE_ERROR_STATE:
-    case WIRE_ERROR_METHOD: /* these two come from older nodes */
-    case WIRE_ERROR_PARAMS:
         break;
     case WIRE_ERROR_TIMEOUT:
     case WIRE_ERROR_UNREACHABLE:
@@ -239,7 +236,7 @@ json_t *proxmox_result_to_upid(const ProxmoxCall *call, const char *method, cons
         call, "task.label", json_pack("{s:s,s:s}", "task", task, "label", label), NULL);
 
     g_autofree char *upid = proxmox_upid_of_task(labelled);
-    if (!upid) /* an older node stores no label */
+    if (!upid) /* the task runs, even if its label was not stored */
         upid = proxmox_upid_make(task, method, object, WIRE_OR(call->greeting, user, "root"));
     return upid ? json_string(upid) : NULL;
 }
@@ -444,8 +441,6 @@ static json_t *run_api_handler_with_retry(const ProxmoxCall *call, GError **erro
 /* Clients retry an unreachable node for a minute, and their guides all call the node "pve". */
 static void explain_unknown_node(const ProxmoxCall *call, GError **error)
 {
-    if (compat_emulates(COMPAT_ERROR_CODES))
-        return;
     if (!*call->own) /* without its agent, the API knows no node at all */
         return;
     if (!g_error_matches(*error, WIRE_ERROR, WIRE_ERROR_UNREACHABLE) || !call->node ||

@@ -9,7 +9,6 @@
  * A record applies only while the derived value is the same, so it never hides a change that
  * was made by other means. A guest has the same in its spec: see formats/pveconf/config.h. */
 #include "agent/proxmox/routes/route.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/params/api.h"
 
 /* An API collection whose objects are at PATH/{ID}. keys: the settings that a GET returns
@@ -35,11 +34,10 @@ static const EchoList lists[] = {
     {"/cluster/sdn/vnets/{vnet}/subnets", "subnet", "snat|dhcp-range|dnszoneprefix"},
 };
 
-/* Returns the EchoList for an API path, or NULL. Always NULL in compat mode, since release
- * 0.1.0 returned Gantry's own values, not the client's. */
+/* Returns the EchoList for an API path, or NULL. */
 static const EchoList *find_params_to_save_for_api_path(const char *path)
 {
-    for (size_t i = 0; i < G_N_ELEMENTS(lists) && !compat_emulates(COMPAT_API_WORDS); i++) {
+    for (size_t i = 0; i < G_N_ELEMENTS(lists); i++) {
         g_autofree char *item = g_strdup_printf("%s/{%s}", lists[i].path, lists[i].id);
         if (g_str_equal(path, lists[i].path) || g_str_equal(path, item))
             return &lists[i];
@@ -74,9 +72,6 @@ void proxmox_overlay_saved_api_params(const json_t *record, json_t *object)
 {
     JSON_MEMBERS (key, pair, record) {
         json_t *derived = json_object_get(object, key);
-        if (derived && compat_emulates(COMPAT_API_DEFAULTS))
-            continue;
-
         json_t *stated = proxmox_prefer_saved_api_param(record, key, derived);
         if (stated)
             json_object_set(object, key, stated);

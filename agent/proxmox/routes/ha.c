@@ -1,6 +1,5 @@
 /* High availability: /cluster/ha. */
 #include "agent/proxmox/routes/route.h"
-#include "backend/wire/compat.h"
 
 /* Converts vm/100 to vm:100. */
 static json_t *ha_resource_id_of_guest(const json_t *guest)
@@ -28,15 +27,9 @@ static json_t *ha_resource_to_json(const json_t *guest, const json_t *rules)
 }
 
 /* These HA resource settings default to 1. Terraform's provider fails if a resource has a value
- * that it did not send, or lacks one that it sent. Gantry 0.1.0 always returned max_restart and
- * max_relocate, and rejected `type` and `delete`. So a resource created by 0.1.0, or with
- * `compat`, returns those two until a client uses `type` or `delete`. */
+ * that it did not send, or lacks one that it sent. A stored resource without `stated`
+ * returns max_restart and max_relocate until a client uses `type` or `delete`. */
 static const char *const optional[] = {"max_restart", "max_relocate", "failback"};
-
-static gboolean shows_default_limits(void)
-{
-    return compat_emulates(COMPAT_API_WORDS) || compat_emulates(COMPAT_API_DEFAULTS);
-}
 
 static gboolean is_option_explicit(const json_t *guest, const char *name)
 {
@@ -75,9 +68,7 @@ static json_t *list_ha_resources(const ProxmoxCall *call, GError **error)
     json_t *made = guests ? json_array() : NULL;
     WIRE_EACH (ha_item, guest, guests)
         if (g_str_has_prefix(WIRE_OR(guest, id, ""), WIRE_OR(call->args, type, "")))
-            json_array_append_new(made, shows_default_limits()
-                                            ? ha_resource_to_json(guest.json, rules)
-                                            : ha_resource_config_to_json(guest.json, rules));
+            json_array_append_new(made, ha_resource_config_to_json(guest.json, rules));
     return made;
 }
 
@@ -134,7 +125,7 @@ static json_t *start_task_for_ha_guest(const ProxmoxCall *call, const char *meth
 
 /* guest: the resource's entry in ha.list, or NULL for a new HA resource. The parameters
  * `stated` (the names of the options set explicitly) and `comment` are added only if their
- * values change, since a node of an earlier release knows neither. */
+ * values change. */
 static json_t *build_ha_resource_params(const ProxmoxCall *call, const json_t *guest)
 {
     json_t *params = json_object();
@@ -148,7 +139,7 @@ static json_t *build_ha_resource_params(const ProxmoxCall *call, const json_t *g
     gboolean differs = FALSE;
     for (size_t i = 0; i < G_N_ELEMENTS(optional); i++) {
         gboolean was = is_option_explicit(guest, optional[i]);
-        gboolean inherited = was && (guest || shows_default_limits()) && !call->args.type;
+        gboolean inherited = was && guest && !call->args.type;
         gboolean is = json_object_get(call->params, optional[i]) ||
                       (inherited && !proxmox_call_deletes_key(call, optional[i]));
         if (is)

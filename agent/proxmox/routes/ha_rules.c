@@ -263,11 +263,8 @@ gboolean proxmox_ha_set_group(const ProxmoxCall *call, const char *guest, const 
     {"type", PROXMOX_STRING, .choices = "group"}, {"nodes", PROXMOX_LIST, needed},             \
         {"restricted", PROXMOX_BOOLEAN}, {"nofailback", PROXMOX_BOOLEAN}, COMMENT
 
-static const ProxmoxParameter list_parameters[] = {{"type", PROXMOX_STRING},
-                                                   {"resource", PROXMOX_STRING, .max = 64},
-                                                   PROXMOX_ONCE_TAKEN("guest"),
-                                                   PROXMOX_ONCE_TAKEN("poolid"),
-                                                   PROXMOX_END};
+static const ProxmoxParameter list_parameters[] = {
+    {"type", PROXMOX_STRING}, {"resource", PROXMOX_STRING, .max = 64}, PROXMOX_END};
 static const ProxmoxParameter rule_new[] = {NAME("rule"), RULE(TRUE), PROXMOX_END};
 static const ProxmoxParameter rule_changed[] = {NAME("rule"), RULE(FALSE), CHANGING,
                                                 PROXMOX_END};

@@ -1,6 +1,5 @@
 /* Adding disk images, ISOs and templates to a storage: upload, download-url, aplinfo. */
 #include "agent/proxmox/routes/route.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/values/image_name.h"
 #include "backend/wire/values/url.h"
 
@@ -15,13 +14,6 @@ static const char *content_type_for_file(const char *name)
     return g_str_has_suffix(name, ".img") ? "iso" : contents[image_name_kind(name, NULL)];
 }
 
-/* Sends a flag only if it is set, since a node of an earlier release would reject it. */
-static void add_flag_if_set(json_t *params, const char *name, gboolean on)
-{
-    if (on)
-        wire_set_boolean(params, name, TRUE);
-}
-
 /* Clients compute the volume's name as Proxmox does. Gantry classifies files by extension,
  * which must agree with the content type under which the client will look for the file. */
 static json_t *read_image_params(const ProxmoxCall *call, GError **error)
@@ -30,10 +22,7 @@ static json_t *read_image_params(const ProxmoxCall *call, GError **error)
     (void)g_strcanon(name, G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "_.-", '_');
     const char *content = call->args.content, *ours = content_type_for_file(name);
 
-    /* Version 0.1.0 also accepted these names as import content. */
-    const gboolean is_legacy_import = g_str_equal(content, "import") &&
-                                      !g_str_has_suffix(name, ".iso") && !strstr(name, ".tar.");
-    if (ours && !g_str_equal(ours, content) && !is_legacy_import)
+    if (ours && !g_str_equal(ours, content))
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "content",
                                     "a file named %s must have the content type %s", name,
                                     ours);
@@ -48,7 +37,7 @@ static json_t *read_image_params(const ProxmoxCall *call, GError **error)
     (void)image_name_kind(name, &stem);
     json_t *params = json_pack("{s:s,s:s,s:s*}", "image", name, "storage", call->args.storage,
                                "checksum", call->args.checksum);
-    add_flag_if_set(params, "keep_case", strpbrk(name + stem, G_CSET_A_2_Z) != NULL);
+    wire_set_boolean(params, "keep_case", strpbrk(name + stem, G_CSET_A_2_Z) != NULL);
     return params;
 }
 
@@ -56,9 +45,6 @@ static json_t *read_image_params(const ProxmoxCall *call, GError **error)
  * a download with the right checksum, and image builders send the same file on every run. */
 static gboolean has_existing_file_to_replace(const ProxmoxCall *call, const json_t *params)
 {
-    if (compat_emulates(COMPAT_UPLOAD_EXISTS))
-        return FALSE;
-
     g_autofree char *ending = g_strconcat("/", wire_get_string(params, "image", ""), NULL);
     g_autoptr(json_t) volumes = proxmox_rpc_get_result_field(
         call, "storage.show", json_pack("{s:s}", "storage", call->args.storage), "volumes",
@@ -71,7 +57,7 @@ static gboolean has_existing_file_to_replace(const ProxmoxCall *call, const json
 
 static void add_tls_verification(json_t *params, const ProxmoxCall *call)
 {
-    add_flag_if_set(params, "insecure", !WIRE_OR(call->args, verify_certificates, TRUE));
+    wire_set_boolean(params, "insecure", !WIRE_OR(call->args, verify_certificates, TRUE));
 }
 
 /* The file is streamed straight into its storage. The task waits for the checksum and the write
@@ -88,7 +74,7 @@ static json_t *upload_image(const ProxmoxCall *call, GError **error)
     if (!params)
         return NULL;
     wire_set_integer(params, "size", file->size);
-    add_flag_if_set(params, "replace", has_existing_file_to_replace(call, params));
+    wire_set_boolean(params, "replace", has_existing_file_to_replace(call, params));
 
     g_autoptr(json_t) stream = proxmox_call_gantryd(call, "image.put", params, error);
     g_autoptr(json_t) steps = json_array();
@@ -107,9 +93,10 @@ static json_t *download_image(const ProxmoxCall *call, GError **error)
 
     g_autofree char *url = url_normalize(call->args.url);
     wire_set_string(params, "url", url);
-    add_flag_if_set(params, "unchecked", TRUE); /* Proxmox accepts a weak or missing checksum */
-    add_flag_if_set(params, "unpack", call->args.given.compression);
-    add_flag_if_set(params, "reuse", has_existing_file_to_replace(call, params));
+    /* Proxmox accepts a weak or missing checksum */
+    wire_set_boolean(params, "unchecked", TRUE);
+    wire_set_boolean(params, "unpack", call->args.given.compression);
+    wire_set_boolean(params, "reuse", has_existing_file_to_replace(call, params));
     add_tls_verification(params, call);
     return proxmox_start_task(call, "image.get", params, call->args.filename, error);
 }

@@ -46,13 +46,6 @@ json_t *proxmox_rpc_all_nodes(const ProxmoxCall *call, const char *const *method
 
     call->agents->ask((gpointer)queries->data, queries->len, call->agents->user);
     ARRAY_EACH (ProxmoxAgentCall, query, queries) {
-        /* Retry without the field list on a node of an earlier release, which refuses fields
-         * that it does not have. */
-        if (query->params && g_error_matches(query->error, WIRE_ERROR, WIRE_ERROR_PARAMS)) {
-            g_clear_error(&query->error);
-            json_object_clear(query->params);
-            call->agents->ask(query, 1, call->agents->user);
-        }
         (void)json_object_set(json_object_get(nodes, query->node), query->method,
                               query->result);
         proxmox_warn_of_failed_call(call, query->node, query->method, query->error);
@@ -118,7 +111,6 @@ static json_t *cpu_info(const json_t *node)
     return made;
 }
 
-/* An older node reports only the release of its kernel. */
 static void add_kernel_and_firmware(const ProxmoxCall *call, NodeItem node, json_t *made)
 {
     json_t *kernel =
@@ -172,10 +164,6 @@ static json_t *show_node_status(const ProxmoxCall *call, GError **error)
 static json_t *show_node_time(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) answer = proxmox_call_gantryd(call, "node.system", NULL, error);
-    if (g_error_matches(*error, WIRE_ERROR, WIRE_ERROR_METHOD)) { /* an older node */
-        g_clear_error(error);
-        answer = proxmox_call_gantryd(call, "node.setup", NULL, error);
-    }
     if (!answer)
         return NULL;
 
@@ -310,8 +298,7 @@ static void add_interface_settings(json_t *made, const json_t *stanzas, const ch
 
         gboolean ipv6 = g_strcmp0(item.family, "inet6") == 0;
         wire_set_integer(made, "priority", (json_int_t)i + 1);
-        if (ipv6) /* as in 0.1.0, the IPv4 "method" depends only on whether there is an address
-                   */
+        if (ipv6) /* the IPv4 "method" depends only on whether there is an address */
             json_object_set_new(made, "method6", json_string(WIRE_OR(item, method, "manual")));
         if (wire_get_boolean(stanza, "automatic", FALSE))
             wire_set_integer(made, "autostart", 1);

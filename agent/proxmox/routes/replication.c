@@ -310,10 +310,7 @@ static const ProxmoxParameter remove_parameters[] = {
     {"force", PROXMOX_BOOLEAN, .ignored = TRUE},
     {"keep", PROXMOX_BOOLEAN, .refused = TRUE},
     PROXMOX_END};
-static const ProxmoxParameter list_parameters[] = {{"guest", PROXMOX_STRING},
-                                                   PROXMOX_ONCE_TAKEN("poolid"),
-                                                   PROXMOX_ONCE_TAKEN("type"),
-                                                   PROXMOX_END};
+static const ProxmoxParameter list_parameters[] = {{"guest", PROXMOX_STRING}, PROXMOX_END};
 static const ProxmoxParameter log_parameters[] = {{"start", PROXMOX_INTEGER, .max = G_MAXINT32},
                                                   {"limit", PROXMOX_INTEGER, .max = G_MAXINT32},
                                                   PROXMOX_END};

@@ -105,9 +105,6 @@ typedef struct ProxmoxRoute {
 #define PROXMOX_IGNORED(name, type) PROXMOX_ONE(name, PROXMOX_##type, .ignored = TRUE)
 #define PROXMOX_REFUSED(name, type) PROXMOX_ONE(name, PROXMOX_##type, .refused = TRUE)
 
-/* An ignored parameter, kept because 0.1.0 accepted it on lists that were always empty. */
-#define PROXMOX_ONCE_TAKEN(name) PROXMOX_ONE(name, PROXMOX_STRING, .ignored = TRUE)
-
 #define GUEST_PATH "/nodes/{node}/{kind}/{vmid}"
 #define VM_PATH    "/nodes/{node}/{qemu}/{vmid}"
 #define CT_PATH    "/nodes/{node}/{lxc}/{vmid}"

@@ -6,7 +6,6 @@
  *  pending from its change until that check, as clients expect.
  */
 #include "agent/proxmox/routes/route.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/params/api.h"
 
 #include <string.h>
@@ -179,7 +178,7 @@ static json_t *add_or_update_zone(const ProxmoxCall *call, GError **error)
                   g_strcmp0(call->args.type, "simple") == 0 ? "local" : call->args.type);
     /* Unlike a Gantry tenant's zone, a Proxmox zone also lets guests reach private networks by
      * NAT. */
-    if (g_strcmp0(call->args.type, "simple") == 0 && !compat_emulates(COMPAT_CLOSED_ZONES))
+    if (g_strcmp0(call->args.type, "simple") == 0)
         json_object_set_new(params, "open",
                             json_pack("[s,s,s,s,s]", "10.0.0.0/8", "100.64.0.0/10",
                                       "172.16.0.0/12", "192.168.0.0/16", "fc00::/7"));
@@ -284,11 +283,7 @@ static json_t *add_or_update_vnet(const ProxmoxCall *call, GError **error)
     proxmox_copy_param(params, "zone", call, "zone");
     proxmox_copy_or_reset_param(params, "tag", call, "tag", json_integer(0));
     proxmox_copy_or_reset_param(params, "comment", call, "alias", json_string(""));
-
-    g_autoptr(json_t) before = is_new ? NULL : find_vnet(call, NULL);
-    if (call->args.isolate_ports || vnet_reply(before).isolate_ports) /* older nodes lack it */
-        proxmox_copy_or_reset_param(params, "isolate_ports", call, "isolate-ports",
-                                    json_false());
+    proxmox_copy_or_reset_param(params, "isolate_ports", call, "isolate-ports", json_false());
 
     return proxmox_rpc_discard_result(call, is_new ? "vnet.add" : "vnet.set", params, error);
 }
@@ -354,12 +349,6 @@ static size_t requested_address_family(const ProxmoxCall *call)
  * user's own router. */
 static gboolean choose_vnet_router(VnetReply vnet, json_t *params, GError **error)
 {
-    if (compat_emulates(COMPAT_SUBNET_GATEWAY)) {
-        if (vnet_reply(params).nat)
-            wire_set_string(params, "router", "node");
-        return TRUE;
-    }
-
     g_autoptr(json_t) next = json_deep_copy(vnet.json);
     gboolean with = FALSE, without = FALSE;
     (void)json_object_update(next, params);
@@ -396,11 +385,8 @@ static json_t *set_or_remove_vnet_subnet(const ProxmoxCall *call, const char *su
                                 json_string(""));
     proxmox_copy_or_reset_param(params, "nat", call, "snat", json_false());
 
-    /* Clear the nameserver only if set: clients delete every unset option, and older nodes do
-     * not know this one. */
     const char *nameserver = families[family].nameserver;
-    if (*subnet_of_family(vnet, family).nameserver &&
-        (proxmox_call_deletes_key(call, "dhcp-dns-server") || g_strcmp0(subnet, "") == 0))
+    if (proxmox_call_deletes_key(call, "dhcp-dns-server") || g_strcmp0(subnet, "") == 0)
         wire_set_string(params, nameserver, "");
     proxmox_copy_param(params, nameserver, call, "dhcp-dns-server");
 

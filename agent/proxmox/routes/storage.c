@@ -2,7 +2,6 @@
 #include "agent/proxmox/routes/route.h"
 #include "backend/base/error_reason.h"
 #include "backend/base/wait.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/recovery_plan.h"
 #include "backend/wire/storage_kinds.h"
 #include "backend/wire/values/volume_name.h"
@@ -79,8 +78,7 @@ static const char *find_unmeasured_storage(const ProxmoxCall *call, StorageListR
     return NULL;
 }
 
-/* A node answers without a new storage that it is still measuring: at once before 0.5.0, and
- * else if that is slow. */
+/* A node answers without a new storage that it is still measuring, if that is slow. */
 static json_t *list_storages_when_ready(const ProxmoxCall *call, GError **error)
 {
     for (Waiter waiter = waiter_with_retry_timeout(NULL, MEASURE_SECONDS, POLL_US);;) {
@@ -228,8 +226,7 @@ static json_t *find_backups(const ProxmoxCall *call, GError **error)
 /* Proxmox lists a disk image ending in .img as iso content, Gantry as import. */
 static char *to_proxmox_volume_name(const char *ours, const char **content)
 {
-    if (!g_str_has_prefix(ours, "import/") || !g_str_has_suffix(ours, ".img") ||
-        compat_emulates(COMPAT_VOLUME_IDS))
+    if (!g_str_has_prefix(ours, "import/") || !g_str_has_suffix(ours, ".img"))
         return proxmox_volume_translate_name(ours, TRUE, content);
     *content = "iso";
     return g_strconcat("iso", strchr(ours, '/'), NULL);
@@ -309,11 +306,8 @@ static json_t *volume_to_json(const ProxmoxCall *call, VolumeItem volume)
     if (file_size > 0 && !proxmox_word_is_one_of(content, "images|rootdir"))
         wire_set_integer(made, "size", file_size);
 
-    /* 0.1.0 listed a cloud-init drive with its real format, iso. */
-    const gboolean is_disk = g_str_equal(content, "images") && !strstr(name, "-cloudinit");
-    if (!compat_emulates(COMPAT_API_WORDS) || is_disk)
-        wire_set_nonempty_string(made, "format",
-                                 proxmox_format_of_volume(name, content, volume.format));
+    wire_set_nonempty_string(made, "format",
+                             proxmox_format_of_volume(name, content, volume.format));
     add_owner_vmid(made, volume.owner);
     return made;
 }
@@ -493,24 +487,17 @@ static json_t *copy_volume(const ProxmoxCall *call, GError **error)
 static json_t *delete_file(const ProxmoxCall *call, const char *name, const char *volume,
                            GError **error)
 {
-    g_autoptr(json_t) params = json_pack("{s:s,s:s}", "volume", volume, "confirm", volume);
+    g_autoptr(json_t) answer = query_storage(call, error);
+    if (!answer)
+        return NULL;
 
-    if (!compat_emulates(COMPAT_INSERTED_CD)) {
-        g_autoptr(json_t) answer = query_storage(call, error);
-        if (!answer)
-            return NULL;
+    const StorageShowResult shown = storage_show_result(answer);
+    if (!shown.more && !wire_array_find(shown.volumes, "name", strchr(volume, ':') + 1))
+        return proxmox_start_task_sequence(call, NULL, "volume.delete", error);
 
-        const StorageShowResult shown = storage_show_result(answer);
-        if (!shown.more && !wire_array_find(shown.volumes, "name", strchr(volume, ':') + 1))
-            return proxmox_start_task_sequence(call, NULL, "volume.delete", error);
-
-        g_autoptr(json_t) listed = proxmox_call_gantryd(call, "storage.list", NULL, NULL);
-        if (storage_list_reply(listed).definitions) /* only newer releases accept `inserted` */
-            wire_set_boolean(params, "inserted", TRUE);
-    }
-
-    g_autoptr(json_t) started =
-        proxmox_call_gantryd(call, "volume.delete", json_incref(params), error);
+    json_t *params =
+        json_pack("{s:s,s:s,s:b}", "volume", volume, "confirm", volume, "inserted", TRUE);
+    g_autoptr(json_t) started = proxmox_call_gantryd(call, "volume.delete", params, error);
     if (!started)
         return NULL;
 

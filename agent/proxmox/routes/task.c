@@ -237,7 +237,7 @@ static const ProxmoxParameter list_parameters[] = {
     PROXMOX_VMID("vmid", FALSE),
     PROXMOX_END};
 static const ProxmoxParameter log_parameters[] = {
-    {"download", PROXMOX_BOOLEAN}, /* the whole log, but still as JSON, as in Gantry 0.1.0 */
+    {"download", PROXMOX_BOOLEAN}, /* the whole log, but still as JSON */
     {"limit", PROXMOX_INTEGER, .min = 0, .max = LINES_MAX},
     {"start", PROXMOX_INTEGER, .min = 0, .max = G_MAXINT32},
     PROXMOX_END};

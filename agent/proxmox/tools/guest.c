@@ -100,7 +100,7 @@ static int open_console(Tool *tool)
                       -1, -1);
 }
 
-/* By default a running guest runs again after a rollback, which scripts for 0.1.0 rely on. With
+/* By default a running guest runs again after a rollback. With
  * --start 0 it stays off as in Proxmox, unless the snapshot includes memory or high
  * availability wants it running. It is not stopped for a rollback that will be refused. */
 static int stop_guest_before_rollback(Tool *tool)

@@ -4,7 +4,6 @@
 #include "agent/proxmox/tools/tool.h"
 #include "backend/base/io.h"
 #include "backend/storage/filesystem/mount.h"
-#include "backend/wire/compat.h"
 #include "init/protocol.h"
 
 #include <errno.h>
@@ -90,8 +89,8 @@ static int run_with_lxc_attach(Tool *tool, const json_t *argv)
     return status;
 }
 
-/* Returns whether vmid is a guest's name or a guest on another node. pct accepted both in
- * 0.1.0, as the gantry command does. */
+/* Returns whether vmid is a guest's name or a guest on another node. pct accepts both,
+ * as the gantry command does. */
 static gboolean vmid_arg_is_name_or_remote_guest(Tool *tool)
 {
     const char *asked = tool_get_vmid(tool);
@@ -109,11 +108,9 @@ static int run_in_container(Tool *tool, json_t *argv)
     g_autoptr(json_t) owned_argv = argv;
     gboolean streams = vmid_arg_is_name_or_remote_guest(tool);
     if (!streams && check_container_running(tool))
-        return compat_emulates(COMPAT_STOPPED_GUEST) ? 1 : TOOL_FAILED;
+        return TOOL_FAILED;
 
-    if (!streams && geteuid() == 0 &&
-        (!compat_emulates(COMPAT_EXEC_ENVIRONMENT) ||
-         tool_get_bool_cli_option(tool, "keep-env", FALSE)))
+    if (!streams && geteuid() == 0)
         return run_with_lxc_attach(tool, owned_argv);
     if (tool_get_bool_cli_option(tool, "keep-env", FALSE))
         return tool_fail_printf(

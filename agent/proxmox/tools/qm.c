@@ -263,11 +263,7 @@ static int count_efi_and_tpm_volumes(const Tool *tool, const json_t *config)
         g_autoptr(json_t) parts =
             proxmox_property_parse(wire_get_string(config, key, ""), "file", NULL);
         const char *file = wire_get_string(parts, "file", "");
-        double gib;
-
-        /* Under `compat`, the config has the request, not a volume's name. */
-        if (g_str_has_prefix(file, prefix) &&
-            (proxmox_volume_is_efi_or_tpm(file) || proxmox_parse_new_volume_size(file, &gib)))
+        if (g_str_has_prefix(file, prefix) && proxmox_volume_is_efi_or_tpm(file))
             count++;
     }
     return count;

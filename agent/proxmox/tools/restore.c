@@ -1,7 +1,6 @@
 /* Guests from archives: qmrestore, pct restore and pct create. */
 #include "agent/proxmox/tools/tool.h"
 #include "backend/formats/pveconf/schema.h"
-#include "backend/wire/compat.h"
 
 #include <fcntl.h>
 #include <string.h>
@@ -276,12 +275,7 @@ static int create_container(Tool *tool)
     (void)resolve_file_operand(tool, "ostemplate");
     replace_root_disk_with_directory(tool);
 
-    /* Fetch the agent's greeting to learn the `compat` setting. Ignore an error: the call below
-     * then fails too. */
-    const ProxmoxAgents *agents = api_node_sessions_get_rpc_vtable(tool->command.agents);
-    json_decref(agents->greeting(agents->user, NULL));
-    if (!compat_emulates(COMPAT_CREATE_DEFAULTS))
-        add_default_option(tool, "memory", "512");
+    add_default_option(tool, "memory", "512");
     add_default_option(tool, "swap", "512");
 
     int status = tool_call_api_and_print_result(tool);

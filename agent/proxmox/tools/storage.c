@@ -1,6 +1,5 @@
 /* pvesm, pveam and pveversion. */
 #include "agent/proxmox/tools/tool.h"
-#include "backend/wire/compat.h"
 
 #include <string.h>
 
@@ -22,12 +21,9 @@ static void print_storages(const json_t *data)
 {
     g_autoptr(json_t) sorted = tool_sort_json_by_member(data, "storage");
     int width = column_width(data, "storage") + 1;
-    static const char *const old[] = {"Total", "Used", "Available"};
-    static const char *const with_unit[] = {"Total (KiB)", "Used (KiB)", "Available (KiB)"};
-    const char *const *sizes = compat_emulates(COMPAT_TABLES) ? old : with_unit;
 
     (void)printf("%-*s %10s %10s %15s %15s %15s %8s\n", width, "Name", "Type", "Status",
-                 sizes[0], sizes[1], sizes[2], "%");
+                 "Total (KiB)", "Used (KiB)", "Available (KiB)", "%");
     WIRE_EACH (pve_storage, storage, sorted)
         (void)printf("%-*s %10s %10s %15" G_GINT64_FORMAT " %15" G_GINT64_FORMAT
                      " %15" G_GINT64_FORMAT " %7.2f%%\n",
@@ -132,10 +128,9 @@ static int show_volume_path(Tool *tool)
     if (files && *defined.path != '/')
         return tool_fail_printf("storage '%s' is not mounted", defined.storage);
 
-    const gboolean may_be_new = files && !compat_emulates(COMPAT_MISSING_PATH);
     g_autoptr(json_t) volume =
-        may_be_new ? tool_pve_api_get_or_null(tool, CONTENT "/{volume}")
-                   : tool_call_proxmox_api(tool, "GET", CONTENT "/{volume}", NULL);
+        files ? tool_pve_api_get_or_null(tool, CONTENT "/{volume}")
+              : tool_call_proxmox_api(tool, "GET", CONTENT "/{volume}", NULL);
     const char *path = pve_volume(volume).path;
     g_autofree char *ours = g_str_has_prefix(name, "backup/vzdump-")
                                 ? g_strconcat("dump/", name + strlen("backup/"), NULL)
@@ -143,7 +138,7 @@ static int show_volume_path(Tool *tool)
 
     if (path)
         (void)printf("%s\n", path);
-    else if (may_be_new)
+    else if (files)
         (void)printf("%s/%s\n", defined.path, ours);
     else
         return volume ? tool_fail_printf("volume '%s' has no path",

@@ -14,7 +14,7 @@
 
 #include <stdio.h>
 
-/* Exit statuses. Proxmox uses 255 for most failures, but scripts for 0.1.0 expect these. */
+/* Exit statuses, as the manual gives them. Proxmox uses 255 for most failures. */
 enum { TOOL_FAILED = 2, TOOL_USAGE = 255 };
 
 typedef struct {

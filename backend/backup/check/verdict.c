@@ -62,7 +62,7 @@ gboolean backup_store_can_decrypt(const BackupStore *store, const json_t *manife
 
 /* ---- marks ---- */
 
-/* Proxmox Backup Server and older releases read only `state`. */
+/* Proxmox Backup Server reads only `state`. */
 #define VERIFY_STATE(X) X(STRING, state) X(BOOLEAN, unreadable) X(STRING, audit)
 WIRE_STRUCT(VerifyState, verify_state_of, VERIFY_STATE)
 

@@ -12,7 +12,7 @@
 #define DAMAGED   ".damaged"
 #define NOTES     ".notes"
 
-/* These count only beside DAMAGED, which is all that older releases know. */
+/* These count only beside DAMAGED. */
 static const char *const audit_flags[] = {[BACKUP_MARK_MISSING] = ".missing",
                                           [BACKUP_MARK_ARCHIVED] = ".archived",
                                           [BACKUP_MARK_CORRUPT] = ".corrupt"};

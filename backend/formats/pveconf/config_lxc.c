@@ -9,7 +9,6 @@
 #include "backend/formats/pveconf/config.h"
 #include "backend/formats/pveconf/schema.h"
 #include "backend/guest/spec/application.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/message.h"
 #include "backend/wire/values/variables.h"
 
@@ -42,11 +41,11 @@ static void add_normalized_lines(GPtrArray *lines, const char *text)
             g_ptr_array_add(lines, normalize_line(line));
 }
 
-static GPtrArray *list_raw_lxc_config_lines(const GuestSpec *spec, gboolean with_usual)
+static GPtrArray *list_raw_lxc_config_lines(const GuestSpec *spec)
 {
     GPtrArray *lines = g_ptr_array_new_with_free_func(g_free);
     STRINGS_EACH (line, spec->unknown)
-        if (!spec->remembered || with_usual || !is_generated_lxc_config_line(line))
+        if (!spec->remembered || !is_generated_lxc_config_line(line))
             add_normalized_lines(lines, line);
     return lines;
 }
@@ -94,7 +93,7 @@ static char *format_entry_point(const GuestSpec *spec)
 
 void proxmox_lxc_keys_from_spec(const GuestSpec *spec, json_t *config)
 {
-    g_autoptr(GPtrArray) lines = list_raw_lxc_config_lines(spec, FALSE);
+    g_autoptr(GPtrArray) lines = list_raw_lxc_config_lines(spec);
     g_autoptr(json_t) list = json_array();
     g_autofree char *entry_point = format_entry_point(spec);
     if (entry_point)
@@ -132,11 +131,8 @@ char *proxmox_env_to_lines(const json_t *env)
 static char *extract_added_lxc_config_lines(const GuestSpec *spec, const char *text,
                                             GError **error)
 {
-    /* With COMPAT_CONFIG_KEYS the API also lists the lxc.* lines that Gantry generates, and a
-     * client may send them back. */
-    g_autoptr(GPtrArray) native =
-        list_raw_lxc_config_lines(spec, compat_emulates(COMPAT_CONFIG_KEYS)),
-                         lines = g_ptr_array_new_with_free_func(g_free);
+    g_autoptr(GPtrArray) native = list_raw_lxc_config_lines(spec);
+    g_autoptr(GPtrArray) lines = g_ptr_array_new_with_free_func(g_free);
     gboolean whole = TRUE; /* `text` includes every line of `native` */
     guint position;
 

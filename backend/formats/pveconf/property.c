@@ -4,7 +4,6 @@
 #include "backend/base/error.h"
 #include "backend/base/size.h"
 #include "backend/base/text.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/message.h"
 #include "backend/wire/values/volume_name.h"
 
@@ -121,8 +120,6 @@ char *proxmox_volume_translate_name(const char *name, gboolean to_proxmox, const
     int folder = to_proxmox ? volume_name_get_vmid_from_dir(name) : 0;
     if (folder)
         return g_strdup_printf("%d%s", folder, strrchr(name, '/'));
-    if (to_proxmox && compat_emulates(COMPAT_VOLUME_IDS))
-        return g_strdup(name);
 
     g_auto(GStrv) parts = g_regex_split_simple(
         to_proxmox ? "^images/((?:vm|base)-([0-9]+)-[^/]+)$" : "^([0-9]+/[^/]+)$", name, 0, 0);

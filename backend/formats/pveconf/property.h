@@ -33,9 +33,9 @@ char *proxmox_property_print(const json_t *parts, const char *first);
  *   iso/x.iso                 template/iso/x.iso
  *   101/vm-101-disk-0.qcow2   images/101/vm-101-disk-0.qcow2
  *
- * images/vm-101-disk-0.qcow2 maps to the same Proxmox name, unless COMPAT_VOLUME_IDS applies;
- * volume_name_matches() resolves it back. A name without another form is unchanged. *content is
- * set if the folder implies the content type. The caller frees the result. */
+ * images/vm-101-disk-0.qcow2 maps to the same Proxmox name; volume_name_matches() resolves it
+ * back. A name without another form is unchanged. *content is set if the folder implies the
+ * content type. The caller frees the result. */
 char *proxmox_volume_translate_name(const char *name, gboolean to_proxmox,
                                     const char **content);
 /* Like proxmox_volume_translate_name(), for STORAGE:NAME. A path is returned unchanged. */

@@ -2,7 +2,6 @@
 
 #include "backend/formats/pveconf/property.h"
 #include "backend/guest/spec/list_syntax.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/message.h"
 #include "backend/wire/values/ssh_key.h"
 
@@ -72,13 +71,6 @@ static json_t *parse_ssh_keys(const ProxmoxKey *row, const char *text)
     return parse_config_value_list(row, lines, "\n");
 }
 
-/* 0.1.0 stored and printed a container's MAC address as it was typed. */
-static gboolean is_mac_printed_in_upper_case(const ProxmoxKey *row)
-{
-    return row->syntax == PROXMOX_SYNTAX_MAC &&
-           !(compat_emulates(COMPAT_API_WORDS) && g_str_equal(row->name, "hwaddr"));
-}
-
 json_t *proxmox_key_parse_value(const ProxmoxKey *row, const char *text)
 {
     gboolean on;
@@ -100,7 +92,7 @@ json_t *proxmox_key_parse_value(const ProxmoxKey *row, const char *text)
         return parse_ssh_keys(row, ours);
 
     g_autofree char *lower =
-        is_mac_printed_in_upper_case(row) ? g_ascii_strdown(ours, -1) : NULL;
+        row->syntax == PROXMOX_SYNTAX_MAC ? g_ascii_strdown(ours, -1) : NULL;
     return wire_json_string_new(lower ? lower : ours);
 }
 
@@ -132,7 +124,7 @@ char *proxmox_key_format_value(const ProxmoxKey *row, const json_t *value)
     else if (json_is_array(value))
         ours = print_list(row, value);
     else if (value)
-        ours = is_mac_printed_in_upper_case(row) ? g_ascii_strup(json_string_value(value), -1)
+        ours = row->syntax == PROXMOX_SYNTAX_MAC ? g_ascii_strup(json_string_value(value), -1)
                                                  : g_strdup(json_string_value(value));
     if (!ours || !*ours)
         return NULL;
@@ -339,13 +331,6 @@ static char *format_machine_type(const ProxmoxKeyContext *subject)
                                                 : subject->spec->machine);
 }
 
-/* Includes `clipboard` in the spec only if it is true: nodes of earlier releases refuse the
- * field even if it is false. */
-static void read_clipboard(const ProxmoxKeyContext *subject, const char *text)
-{
-    subject->spec->given.clipboard = subject->spec->clipboard;
-}
-
 static char *write_nvram(const ProxmoxKeyContext *subject)
 {
     return g_strdup(subject->spec->nvram);
@@ -366,8 +351,7 @@ static void read_vcpus(const ProxmoxKeyContext *subject, const char *text)
 static void parse_hotplug_key(const ProxmoxKeyContext *subject, const char *text)
 {
     gboolean cpu = text && strstr(text, "cpu"), memory = text && strstr(text, "memory");
-    const gboolean only_remembered = subject->trial || compat_emulates(COMPAT_PENDING_HOTPLUG);
-    if (only_remembered && !subject->spec->hotplug)
+    if (subject->trial && !subject->spec->hotplug)
         return;
 
     GUEST_UNSET(subject->spec, hotplug);

@@ -5,7 +5,6 @@
 #include "backend/formats/foreign_vm.h"
 #include "backend/formats/format.h"
 #include "backend/formats/vmx/text.h"
-#include "backend/wire/compat.h"
 
 #include <string.h>
 
@@ -191,9 +190,6 @@ static void read_non_disk_device(const Reader *reader, Device *device)
  * share, or is the folder's path on another machine. */
 static ImportFile *open_own_iso(const Reader *reader, const char *medium)
 {
-    if (compat_emulates(COMPAT_VMX_ISO))
-        return NULL;
-
     const char *name = medium;
     if (regex_search_nocase("^([/\\\\]|[a-z]:)", medium))
         for (const char *at = medium; *at; at++)

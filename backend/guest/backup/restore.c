@@ -581,7 +581,6 @@ static gboolean compute_restored_guest_spec(const RestoreState *restoring, GErro
                  facts,
                  restore->settings->storages,
                  .old_settings = restore->old_settings,
-                 .as_0_2 = restore->as_0_2,
                  .returns = restore->returns};
     if (!check_requested_disks(restoring, error))
         return FALSE;

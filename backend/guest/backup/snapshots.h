@@ -4,10 +4,10 @@
  *
  *     [gantry job=often time=1798783200 expendable protected]
  *
- * Every release carries descriptions through migration, replication and failover, so the marks
- * survive a stay on an older node. Lists show the description without that line.
+ * Descriptions travel through migration, replication and failover, and the marks with them.
+ * Lists show the description without that line.
  *
- * Who lifts the protection is in a line before it, so that 0.4.0 still reads the last one:
+ * Who lifts the protection is in a line before it:
  *
  *     [gantry lifted-by=admin] */
 #pragma once

@@ -6,7 +6,6 @@
 #include "backend/guest/kvm/backup/live.h"
 #include "backend/guest/kvm/disk.h"
 #include "backend/guest/kvm/spec/discard.h"
-#include "backend/wire/compat.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -205,9 +204,6 @@ static gboolean has_gpt_for_usual_sectors(const char *device)
 
 static guint64 choose_first_sector_size(const char *device)
 {
-    if (compat_emulates(COMPAT_SECTOR_SIZE))
-        return USUAL_SECTOR;
-
     const guint64 size = read_sector_size(device);
     if (size > USUAL_SECTOR && has_gpt_for_usual_sectors(device))
         return USUAL_SECTOR;

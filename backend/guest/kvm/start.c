@@ -157,7 +157,7 @@ gboolean kvm_start(const KvmAction *action, gboolean paused, GError **error)
         return TRUE;
 
     /* Add Ceph <auth> only after QEMU has failed to connect: a VM that can read the keyring
-     * stays unchanged, so it can still migrate to a 0.1.0 node, which has no libvirt secret. */
+     * stays unchanged. */
     if (!saved && strstr(failure->message, "error connecting") &&
         apply_domain_xml_fixup(action, kvm_disks_add_ceph_auth,
                                "its Ceph disks take their key from libvirt"))

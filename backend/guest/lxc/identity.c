@@ -4,7 +4,6 @@
 #include "backend/base/program.h"
 #include "backend/guest/lxc/oci.h"
 #include "backend/guest/lxc/template/snakeoil.h"
-#include "backend/wire/compat.h"
 
 #include <string.h>
 #include <unistd.h>
@@ -155,8 +154,6 @@ void lxc_identity_update_domain(const LxcRootfs *root, const GuestSpec *old,
     g_autofree char *former = old ? get_first_search_domain(old) : NULL;
     if (old && present && g_strcmp0(present, former) != 0)
         return; /* it was set inside the container */
-    if (!present && compat_emulates(COMPAT_SHORT_HOST_NAME))
-        return;
 
     g_autofree char *domain = get_first_search_domain(spec);
     if (g_strcmp0(present, domain) != 0)

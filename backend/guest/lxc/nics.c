@@ -7,7 +7,6 @@
 #include "backend/guest/lxc/process.h"
 #include "backend/guest/lxc/spec/config.h"
 #include "backend/guest/spec/fields.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/message.h"
 
 #include <net/if.h>
@@ -311,40 +310,12 @@ static void add_nic_to_hotplug_record(HotplugRecord *record, int index,
     live->disconnect = old && old->disconnect;
 }
 
-/* Changes only the node's end of each NIC, and leaves the other settings pending. */
-static gboolean change_rates_and_links(HotplugRecord *record, pid_t init,
-                                       const GuestSpec *running, const GuestSpec *old,
-                                       const GuestSpec *saved, GError **error)
-{
-    for (const GuestNicSpec *next = saved->nics; next; next = next->next) {
-        const GuestNicSpec *now = guest_spec_nic(running, next->index);
-        const GuestNicSpec *before = guest_spec_nic(old, next->index);
-        if (!now || !now->tap || !*now->tap)
-            continue;
-
-        if (!lxc_ports_change_rate_and_link(now->tap, before ? before : now, next, error))
-            return FALSE;
-
-        /* The NIC has a record if it was changed while `compat` was off. */
-        GuestNicSpec *recorded = guest_spec_nic(record->live, next->index);
-        if (!recorded)
-            continue;
-        recorded->rate = next->rate;
-        recorded->disconnect = next->disconnect;
-        if (!save_hotplugged_nics(record, init, error))
-            return FALSE;
-    }
-    return TRUE;
-}
-
 gboolean lxc_nics_hotplug(LxcHandle *handle, const GuestSpec *running, const GuestSpec *old,
                           const GuestSpec *saved, const Job *job, GError **error)
 {
     g_autofree char *native = g_build_filename(handle->config_path, handle->name, NULL);
     const pid_t init = handle->init_pid(handle);
     g_auto(HotplugRecord) record = hotplug_record_load(native, init, OF_INIT);
-    if (compat_emulates(COMPAT_PENDING_NICS))
-        return change_rates_and_links(&record, init, running, old, saved, error);
 
     guint64 indexes = 0;
     for (int index = 0; index < GUEST_NICS_MAX; index++) {

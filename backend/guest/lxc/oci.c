@@ -5,7 +5,6 @@
 #include "backend/base/program.h"
 #include "backend/guest/lxc/template/image.h"
 #include "backend/guest/spec/application.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/message.h"
 #include "backend/wire/values/variables.h"
 #include "init/protocol.h"
@@ -110,12 +109,11 @@ gboolean lxc_oci_adopt_root(const LxcRootfs *root, GError **error)
 
 /* ---- the application ---- */
 
-/* A start works without the agent, so `compat` decides at the creation. An update keeps that.
- */
+/* An update keeps a stored "OpenStdin": false. */
 static gboolean should_close_input(const GuestSpec *spec)
 {
     if (!guest_is_application(spec))
-        return compat_emulates(COMPAT_SHELL_EXITS);
+        return FALSE;
 
     g_auto(GuestLaunch) launch = guest_application_resolve(spec);
     return launch.closes_input;

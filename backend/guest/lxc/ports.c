@@ -109,9 +109,10 @@ gboolean lxc_ports_check_rate_support(const GuestSpec *old, const GuestSpec *spe
     return TRUE;
 }
 
-/* old: the port's current settings. */
-gboolean lxc_ports_change_rate_and_link(const char *port, const GuestNicSpec *old,
-                                        const GuestNicSpec *nic, GError **error)
+/* Sets those of `rate` and `disconnect` in which nic differs from old, the port's current ones.
+ */
+static gboolean change_rate_and_link(const char *port, const GuestNicSpec *old,
+                                     const GuestNicSpec *nic, GError **error)
 {
     return (nic->rate == old->rate || set_rate_limit(port, nic->rate, error)) &&
            (nic->disconnect == old->disconnect ||
@@ -130,7 +131,7 @@ gboolean lxc_ports_apply_rate_and_link(const GuestSpec *spec, pid_t init, GError
         g_autofree char *port = lxc_ports_find_host_veth(init, nic);
         if (!port && !lxc_ports_require_private_netns(init, error))
             return FALSE;
-        if (port && !lxc_ports_change_rate_and_link(port, &(GuestNicSpec){0}, nic, error))
+        if (port && !change_rate_and_link(port, &(GuestNicSpec){0}, nic, error))
             return FALSE;
     }
     return TRUE;
@@ -216,7 +217,7 @@ static gboolean change_veth_pair(pid_t init, const GuestNicSpec *old, const Gues
         !RUN_INSIDE(init, NULL, error, "link", "set", "dev", lxc_ports_guest_ifname(nic),
                     "address", nic->mac))
         return FALSE;
-    return lxc_ports_change_rate_and_link(nic->tap, &port, nic, error);
+    return change_rate_and_link(nic->tap, &port, nic, error);
 }
 
 gboolean lxc_ports_reconfigure_veth(pid_t init, const GuestNicSpec *old,

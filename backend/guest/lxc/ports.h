@@ -19,9 +19,6 @@ gboolean lxc_ports_check_rate_support(const GuestSpec *old, const GuestSpec *spe
                                       GError **error);
 /* Applies the NIC's `rate` and `disconnect`. Call once the NICs exist, before init runs. */
 gboolean lxc_ports_apply_rate_and_link(const GuestSpec *spec, pid_t init, GError **error);
-/* Sets those of `rate` and `disconnect` on the port in which nic differs from old. */
-gboolean lxc_ports_change_rate_and_link(const char *port, const GuestNicSpec *old,
-                                        const GuestNicSpec *nic, GError **error);
 
 /* Returns the NIC's interface name in the container, borrowed. */
 const char *lxc_ports_guest_ifname(const GuestNicSpec *nic);

@@ -137,7 +137,7 @@ gboolean migration_disk_is_in_guest_dir(const MigrationOffer *offer, const Migra
     X(INTEGER, ext4_bytes) X(INTEGER, unenforced_size)
 WIRE_STRUCT(DiskForm, disk_form, DISK_FORM)
 
-/* Network disks have their own list, since Gantry 0.1.0 would take them for files. */
+/* Network disks have their own list. */
 #define OFFER_FORM(X)                                                                          \
     X(INTEGER, version) X(STRING, id) X(STRING, kind) X(INTEGER, number) X(STRING, name)       \
     X(STRING, native) X(STRING, from) X(STRING, mode) X(BOOLEAN, with_disks) X(BOOLEAN, shared_disks)                   \
@@ -356,7 +356,6 @@ static gboolean parse_guest_in_migration_offer(MigrationOffer *offer, const Offe
     offer->live = g_strdup(form->live);
     offer->memory = (guint64)form->memory;
 
-    /* An older agent sends no versions; they are then not compared. */
     offer->libvirt = (guint64)MAX(form->libvirt, 0);
     offer->qemu = (guint64)MAX(form->qemu, 0);
     offer->unused = g_strdup(form->unused);

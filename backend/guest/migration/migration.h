@@ -87,7 +87,7 @@ typedef struct MigrationOffer {
     json_t *document;   /* tags, notes */
     GPtrArray *disks;   /* of MigrationDisk */
     json_t *snapshots;  /* array of the guest's snapshots, in its driver's own format */
-    gboolean streams;   /* the source sends volumes by storage_send_volume(); 0.1.0 does not */
+    gboolean streams;   /* always set: a target with 0.5.0 requires it */
 } MigrationOffer;
 
 MigrationOffer *migration_offer_new(void);
@@ -121,7 +121,7 @@ typedef struct {
     char *path;    /* the disk's existing or future path on the target node */
     /* Target storage and volume name; NULL: copy to a file or directory at exactly `path`. */
     char *storage, *name;
-    char *kind;   /* driver kind of the target storage; NULL if sent by version 0.1.0 */
+    char *kind;   /* driver kind of the target storage */
     char *format; /* image format on the target node; NULL: unchanged */
     /* Storage location of the disk's copy. Its path and network are unset until the copy
      * exists. */
@@ -130,8 +130,7 @@ typedef struct {
     guint64 limit; /* the target storage's write limit, in bytes per second; or 0 */
 } MigrationDestination;
 
-/* The disk I/O that suits a VM on the target node: see kvm/host_io.h. A node before 0.4.0 sends
- * none of this, and so gets only the user's own settings. */
+/* The disk I/O that suits a VM on the target node: see kvm/host_io.h. */
 typedef struct {
     gboolean io_uring, native, no_iothreads;
 } MigrationTargetIo;

@@ -23,8 +23,6 @@
  *      SNAPSHOT  epoch to base digest offset last bytes: a piece of the documents
  *      BARRIER   barrier: marks the place of a read in the order of delivery
  *      RELEASE   to barrier committed: that read need not wait for later entries
- *
- * Releases before 0.5.0 drop the last two, and no node depends on their answer.
  */
 #pragma once
 

@@ -11,7 +11,6 @@
 #include "backend/formats/ovf/xml.h"
 #include "backend/storage/image/uefi_store.h"
 #include "backend/storage/tree/tree.h"
-#include "backend/wire/compat.h"
 
 #include <fcntl.h>
 #include <locale.h>
@@ -604,10 +603,7 @@ static void test_vmx_iso(void)
     static const struct {
         const char *path;
         gboolean found;
-        const char *compat;
     } cases[] = {{"seed.iso", TRUE},
-                 {"seed.iso", FALSE, COMPAT_0_3},
-                 {"seed.iso", TRUE, COMPAT_0_2},
                  {"C:\\VMs\\web\\seed.iso", TRUE},
                  {"/vmfs/volumes/a/web/seed.iso", TRUE},
                  {"gone.iso", FALSE}};
@@ -619,7 +615,6 @@ static void test_vmx_iso(void)
                         "scsi0:0.present=TRUE\nscsi0:0.fileName=stream.vmdk\nide1:0.fileName=",
                         cases[i].path, NULL);
         write_file("cd.vmx", text);
-        compat_set_emulated_release(cases[i].compat);
 
         g_autoptr(RestoreSource) source = open_source("cd.vmx", NULL, NULL);
         const ImportFile *iso = foreign_vm_find_iso(source, source->spec->disks->next);

@@ -82,7 +82,7 @@ static void test_flush_passes_over_local_disks(void)
 
 /* ---- messages ---- */
 
-static void test_short_message_is_not_settled(void)
+static void test_short_message_is_dropped(void)
 {
     const LeaseMessage sent = {.at = 7, .is_answer = TRUE, .renewed = TRUE, .is_settled = TRUE};
     LeaseMessage read;
@@ -92,11 +92,7 @@ static void test_short_message_is_not_settled(void)
     g_assert_true(ha_message_read(bytes, sizeof bytes, &read));
     g_assert_true(read.is_settled);
 
-    g_assert_true(ha_message_read(bytes, 38, &read)); /* as version 0.1.0 sends it */
-    g_assert_true(read.renewed);
-    g_assert_false(read.is_settled);
-
-    g_assert_false(ha_message_read(bytes, 37, &read));
+    g_assert_false(ha_message_read(bytes, sizeof bytes - 1, &read));
 }
 
 /* A keeper that forgot the other members would be a majority by itself. */
@@ -171,7 +167,7 @@ int main(int argc, char **argv)
 
     g_test_add_func("/flush/waits-for-server", test_flush_waits_for_server);
     g_test_add_func("/flush/passes-over-local-disks", test_flush_passes_over_local_disks);
-    g_test_add_func("/message/short-is-not-settled", test_short_message_is_not_settled);
+    g_test_add_func("/message/short-is-dropped", test_short_message_is_dropped);
     g_test_add_func("/keeper/port-taken", test_port_taken);
     g_test_add_func("/lease/unlisted-node", test_unlisted_node_holds_no_lease);
     return g_test_run();

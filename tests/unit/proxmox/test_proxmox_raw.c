@@ -302,18 +302,8 @@ static void test_trust(void)
 
 static void test_hooked(void)
 {
-    g_autoptr(GuestSpec) vm = new_vm(), container = new_container();
+    g_autoptr(GuestSpec) vm = new_vm();
     g_autoptr(GuestSpec) script = set(vm, "hookscript", "local:snippets/a");
-    g_autoptr(GuestSpec) trunks = set(vm, "net0", "virtio,bridge=vmbr0,trunks=5");
-    g_autoptr(GuestSpec) lines = set(container, "lxc", "lxc.cap.drop: mknod");
-
-    g_assert_null(guest_spec_find_setting_that_needs_hook(vm));
-    g_assert_null(guest_spec_find_setting_that_needs_hook(lines));
-    g_assert_cmpstr(guest_spec_find_setting_that_needs_hook(script), ==, "hookscript");
-    g_assert_cmpstr(guest_spec_find_setting_that_needs_hook(trunks), ==, "trunks");
-
-    guest_spec_add_device(lines)->mode = "0660";
-    g_assert_nonnull(guest_spec_find_setting_that_needs_hook(lines));
 
     const GuestDriver *driver = guest_driver_of(GUEST_KIND_VM);
     g_assert_cmpint(guest_hookscript_max_start_delay(driver, vm->definition), ==, 0);

@@ -2,12 +2,10 @@
  *
  * A call's keys are parsed into a spec (backend/formats/pveconf/config.h), which the node
  * applies in one task. */
-#include "agent/proxmox/routes/compat.h"
 #include "agent/proxmox/routes/route.h"
 #include "backend/base/error_reason.h"
 #include "backend/formats/pveconf/schema.h"
 #include "backend/guest/spec/cloud_init.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/params/guest.h"
 #include "backend/wire/values/volume_name.h"
 
@@ -30,9 +28,7 @@ static void name_efi_or_tpm_volume(const ProxmoxCall *call, json_t *config, cons
     if (!strchr(file, ':'))
         return;
 
-    const gboolean names_request =
-        proxmox_parse_new_volume_size(file, &gib) && !compat_emulates(COMPAT_API_DEFAULTS);
-    if (names_request || proxmox_volume_is_efi_or_tpm(file) ||
+    if (proxmox_parse_new_volume_size(file, &gib) || proxmox_volume_is_efi_or_tpm(file) ||
         (owner && owner != call->number)) {
         g_autofree char *storage = g_strndup(file, strcspn(file, ":"));
         g_autoptr(json_t) all =
@@ -59,7 +55,7 @@ static void apply_proxmox_quirks(const ProxmoxCall *call, const GuestSpec *spec,
     name_efi_or_tpm_volume(call, config, "tpmstate0", PROXMOX_STATE_DISK + 1);
 
     g_autofree char *trimmed = g_strdup(wire_get_string(config, "description", NULL));
-    if (trimmed && spec->kind == GUEST_KIND_VM && !compat_emulates(COMPAT_DESCRIPTION))
+    if (trimmed && spec->kind == GUEST_KIND_VM)
         wire_set_nonempty_string(config, "description", g_strchomp(trimmed));
     const char *notes = wire_get_string(config, "description", "\n"),
                *efi = wire_get_string(config, "efidisk0", NULL);
@@ -94,7 +90,6 @@ static json_t *spec_to_config(const ProxmoxCall *call, const GuestSpec *spec,
                               const json_t *unused)
 {
     json_t *config = proxmox_config_from_spec(spec);
-    proxmox_compat_add_config_keys(spec, config);
     apply_proxmox_quirks(call, spec, config);
 
     /* The sizes of efidisk0 and tpmstate0 in a vzdump archive. */
@@ -118,13 +113,12 @@ void proxmox_guest_clear(ProxmoxGuest *guest)
     json_decref(guest->current);
 }
 
-/* A node of an earlier release has no guest.unused method, and no unusedN either. */
 static json_t *read_unused_volumes(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(GError) failure = NULL;
     json_t *unused = proxmox_rpc_get_result_field(
         call, "guest.unused", json_pack("{s:s}", "guest", call->guest), "unused", &failure);
-    if (failure && wire_error_code(failure) != WIRE_ERROR_METHOD)
+    if (failure)
         return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE,
                               "cannot list the unused disks of %s: %s", call->guest,
                               failure->message);
@@ -188,16 +182,14 @@ static gboolean check_guest_not_protected(const ProxmoxCall *call, const Proxmox
                      action, call->kind == GUEST_KIND_CT ? "CT" : "VM", call->number);
 }
 
-/* A node of an earlier release has no guest.spec method, but no protected guests either. */
 gboolean proxmox_guest_check_unprotected(const ProxmoxCall *call, const char *action,
                                          GError **error)
 {
     g_auto(ProxmoxGuest) guest = {0};
-    if (proxmox_guest_read(call, &guest, error))
-        return check_guest_not_protected(call, &guest, action, error);
-    if (wire_error_code(*error) == WIRE_ERROR_METHOD)
-        g_clear_error(error);
-    return !*error;
+    if (!proxmox_guest_read(call, &guest, error))
+        return FALSE;
+
+    return check_guest_not_protected(call, &guest, action, error);
 }
 
 static json_t *read_snapshot_config(const ProxmoxCall *call, const char *snapshot,
@@ -440,14 +432,7 @@ json_t *proxmox_guest_submit_config_change(const ProxmoxCall *call, const Proxmo
                                       .digest = guest->digest,
                                       .password = password,
                                       .live = wire_strings_from_json(live)};
-    json_t *started =
-        proxmox_call_gantryd(call, "guest.change", guest_change_params_json(&params), error);
-    if (started || !live || !wire_error_is_unknown_parameter(*error, "live"))
-        return started;
-
-    /* A node of an earlier release lacks `live`, and leaves such changes pending. */
-    g_clear_error(error);
-    return proxmox_guest_submit_config_change(call, guest, password, NULL, error);
+    return proxmox_call_gantryd(call, "guest.change", guest_change_params_json(&params), error);
 }
 
 /* Only admins create or rename guests. */
@@ -475,12 +460,9 @@ void proxmox_guest_apply_pending_name(const ProxmoxCall *call)
 
 /* Returns the device kinds in the VM's `hotplug` key as a new array, for guest.change's `live`.
  * Clients do not reboot for these, so as in Proxmox the call fails if a device cannot be
- * plugged or unplugged. NULL if such changes are to stay pending. */
+ * plugged or unplugged. */
 static json_t *list_hotpluggable_device_kinds(const json_t *config)
 {
-    if (compat_emulates(COMPAT_PENDING_HOTPLUG))
-        return NULL;
-
     const char *enabled = wire_get_string(config, "hotplug", "1");
     json_t *live = json_array();
     SPLIT_EACH (kind, "network,disk", ",")
@@ -539,8 +521,6 @@ static json_t *change_config(const ProxmoxCall *call, GError **error)
     JSON_MEMBERS (key, value, guest.config)
         if (json_equal(value, json_object_get(keys, key)))
             (void)json_object_del(keys, key);
-    if (call->kind == GUEST_KIND_VM && !guest_spec_find_cloud_init_disk(guest.spec))
-        proxmox_compat_add_cloudinit_defaults(guest.config, keys);
 
     const char *name = guest.spec->name;
     if (!proxmox_config_apply_to_spec(guest.spec, keys, NULL, error) ||
@@ -574,8 +554,6 @@ static json_t *change_config(const ProxmoxCall *call, GError **error)
 /* Windows needs a VM generation ID to detect a rollback. */
 static gboolean gets_generation_id(const json_t *keys)
 {
-    if (compat_emulates(COMPAT_CREATE_DEFAULTS) || compat_emulates(COMPAT_NO_GENERATION_ID))
-        return FALSE;
     return *wire_get_string(keys, "ostype", "") == 'w';
 }
 
@@ -584,7 +562,6 @@ static json_t *create_guest(const ProxmoxCall *call, json_t *keys, GError **erro
     gboolean container = call->kind == GUEST_KIND_CT;
     g_autoptr(GuestSpec) spec = guest_spec_new(call->kind);
 
-    proxmox_compat_add_create_defaults(call->kind, keys);
     if (container)
         (void)json_object_update_missing_new(
             keys, json_pack("{s:o,s:s,s:s}", "hostname", json_sprintf("CT%d", call->number),
@@ -593,7 +570,6 @@ static json_t *create_guest(const ProxmoxCall *call, json_t *keys, GError **erro
         (void)json_object_update_missing_new(keys, json_pack("{s:s}", "vmgenid", "1"));
     if (!proxmox_config_apply_to_spec(spec, keys, NULL, error))
         return NULL;
-    proxmox_compat_sort_disks(spec);
 
     if (!spec->name)
         spec->name = guest_spec_own_pointer(spec, g_strdup_printf("VM%d", call->number));

@@ -1,9 +1,7 @@
 /* Disks of guests: resize, move_disk, move_volume. */
 #include "agent/proxmox/routes/route.h"
 #include "backend/base/error_reason.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/params/guest.h"
-#include "backend/wire/release/features.h"
 #include "backend/wire/values/volume_name.h"
 
 #include <string.h>
@@ -25,11 +23,7 @@ static const GuestDiskSpec *find_disk(const ProxmoxCall *call, const char *key,
  * object; empty if the key is absent. */
 static json_t *parse_options_of_config_key(const ProxmoxGuest *guest, const char *key)
 {
-    /* guest->config may lack the root's size (COMPAT_CONFIG_KEYS). */
-    g_autoptr(json_t) written =
-        g_str_equal(key, "rootfs") ? proxmox_config_from_spec(guest->spec) : NULL;
-    return proxmox_property_parse(wire_get_string(written ? written : guest->config, key, ""),
-                                  "file", NULL);
+    return proxmox_property_parse(wire_get_string(guest->config, key, ""), "file", NULL);
 }
 
 /* Stores disk options that have no effect in Gantry but are returned when the configuration key
@@ -45,14 +39,6 @@ static json_t *save_ignored_disk_options(const ProxmoxCall *call, ProxmoxGuest *
     g_autoptr(json_t) started =
         proxmox_guest_submit_config_change(call, guest, NULL, NULL, error);
     return proxmox_result_to_upid(call, as, call->guest, started);
-}
-
-static gboolean node_supports_disk_resize(const ProxmoxCall *call)
-{
-    g_autoptr(json_t) nodes =
-        proxmox_rpc_get_result_field(call, "node.list", NULL, "nodes", NULL);
-    const json_t *node = wire_array_find(nodes, "id", call->node);
-    return !node || feature_is_in_release(FEATURE_DISK_RESIZE, node_item(node).agent);
 }
 
 /* The size is "20G", or "+10G" to grow by that much. A container's volume on directory storage
@@ -91,8 +77,8 @@ static json_t *resize_disk(const ProxmoxCall *call, GError **error)
     }
 
     /* Send "+SIZE" as a relative size, since an earlier resize may finish before this task
-     * runs. That needs at least 1 MiB, and a node newer than 0.1.0, which has no `grow`. */
-    const bool grow = *text == '+' && size - now >= 1 << 20 && node_supports_disk_resize(call);
+     * runs. That needs at least 1 MiB. */
+    const bool grow = *text == '+' && size - now >= 1 << 20;
     const GuestDiskResizeParams params = {.guest = call->guest,
                                           .disk = disk->name,
                                           .size = grow ? size - now : size,
@@ -151,24 +137,17 @@ static json_t *allocate_volume(const ProxmoxCall *call, GError **error)
     int named = volume_name_owner_vmid(name[0], NULL);
     (void)proxmox_size_parse(with_unit, &size); /* on error size is 0, which is refused later */
 
-    g_autoptr(json_t) params =
-        json_pack("{s:s,s:I,s:s*}", "name", name[0], "size", (json_int_t)size, "format",
-                  WIRE_OR(call->args, format, name[1]));
+    json_t *params = json_pack("{s:s,s:I,s:s*}", "name", name[0], "size", (json_int_t)size,
+                               "format", WIRE_OR(call->args, format, name[1]));
     proxmox_copy_param(params, "storage", call, "storage");
     /* Put the volume in the VMID's folder, unless its name contains another guest's number,
      * which then determines the owner. */
-    if ((!named || named == vmid) && !compat_emulates(COMPAT_DISK_PATHS))
+    if (!named || named == vmid)
         proxmox_copy_param(params, "folder", call, "vmid");
 
-    g_autoptr(GError) failure = NULL;
-    g_autoptr(json_t) made =
-        proxmox_rpc_and_wait(call, "volume.create", json_copy(params), &failure);
-    /* Retry without `folder`, which a node of version 0.1.0 does not know. */
-    if (!made && wire_error_is_unknown_parameter(failure, "folder") &&
-        json_object_del(params, "folder") == 0)
-        made = proxmox_rpc_and_wait(call, "volume.create", json_copy(params), error);
-    else if (!made)
-        return wire_pass_null(error, &failure);
+    g_autoptr(json_t) made = proxmox_rpc_and_wait(call, "volume.create", params, error);
+    if (!made)
+        return NULL;
 
     g_autofree char *volume =
         proxmox_volume_translate_id(wire_get_string(made, "volume", ""), TRUE);

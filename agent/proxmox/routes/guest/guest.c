@@ -1,10 +1,8 @@
 /* VMs and containers: /nodes/{node}/qemu and /nodes/{node}/lxc. */
 #include "agent/guest/disks/disk_row.h"
 #include "agent/proxmox/routes/route.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/object.h"
 #include "backend/wire/params/backup.h"
-#include "backend/wire/release/features.h"
 
 #include <string.h>
 
@@ -171,10 +169,6 @@ static json_t *list_guests(const ProxmoxCall *call, GError **error)
     g_autoptr(json_t) guests = proxmox_rpc_get_result_field(
         call, "guest.list", json_pack("{s:o}", "fields", proxmox_guest_field_names()), "guests",
         error);
-    if (g_error_matches(*error, WIRE_ERROR, WIRE_ERROR_PARAMS)) { /* an older node */
-        g_clear_error(error);
-        guests = proxmox_rpc_get_result_field(call, "guest.list", NULL, "guests", error);
-    }
     if (!guests)
         return NULL;
     g_autoptr(json_t) nodes =
@@ -232,18 +226,12 @@ static json_t *suspend_guest(const ProxmoxCall *call, GError **error)
 }
 
 /* Starts a stop or shutdown task with if_running, since another stop may finish after the state
- * check. Retries without that parameter for a node of version 0.1.0. */
+ * check. */
 static json_t *start_power_off(const ProxmoxCall *call, const char *method, json_t *params,
                                GError **error)
 {
     json_object_set_new(params, "guest", json_string(call->guest));
-    json_t *lenient = json_copy(params);
-    wire_set_boolean(lenient, "if_running", TRUE);
-    json_t *upid = proxmox_start_task(call, method, lenient, call->guest, error);
-    if (!g_error_matches(*error, WIRE_ERROR, WIRE_ERROR_PARAMS))
-        return upid;
-
-    g_clear_error(error);
+    wire_set_boolean(params, "if_running", TRUE);
     return proxmox_start_task(call, method, json_incref(params), call->guest, error);
 }
 
@@ -257,9 +245,6 @@ static gboolean is_guest_stopped(const ProxmoxCall *call)
 static json_t *power_off(const ProxmoxCall *call, const char *method, json_t *params,
                          GError **error)
 {
-    if (compat_emulates(COMPAT_STOPPED_GUEST) && is_guest_stopped(call))
-        return wire_fail_null(error, WIRE_ERROR_STATE, "%s is not running", call->guest);
-
     if (!proxmox_guest_state_forbids_call(call)) {
         json_t *upid = start_power_off(call, method, params, error);
         if (!g_error_matches(*error, WIRE_ERROR, WIRE_ERROR_STATE) || !is_guest_stopped(call))
@@ -361,7 +346,7 @@ static gboolean is_efi_or_tpm_volume(const json_t *config, const char *volume)
 }
 
 /* As in Proxmox, deletes only volumes owned by the guest's VMID: its disks, its unusedN, and
- * unreferenced ones on request. A 0.1.0 node reports no owners, and knows only all_disks. */
+ * unreferenced ones on request. */
 static void choose_disks_to_delete(const ProxmoxCall *call, const json_t *disks, json_t *params)
 {
     json_t *named = json_array();
@@ -386,36 +371,6 @@ static void choose_disks_to_delete(const ProxmoxCall *call, const json_t *disks,
     }
 
     json_object_set_new(params, "disks", named);
-}
-
-/* Returns the parameters of guest.unschedule, or NULL if no job is to change. */
-static json_t *build_backup_unschedule_params(const ProxmoxCall *call)
-{
-    if (compat_emulates(COMPAT_PURGE_JOBS))
-        return NULL;
-
-    g_autoptr(json_t) jobs =
-        proxmox_rpc_get_result_field(call, "backup.jobs", NULL, "jobs", NULL);
-    g_autoptr(json_t) names = json_pack("[s,o]", call->guest, json_sprintf("%d", call->number));
-    JSON_EACH (job, jobs) {
-        const BackupAllParams choice = backup_all_params(backup_job_item(job).params);
-        STRINGS_EACH (name, wire_strings_from_json(names))
-            if (wire_strings_contain(choice.guests, name) ||
-                wire_strings_contain(choice.except, name))
-                return json_pack("{s:O}", "names", names);
-    }
-    return NULL;
-}
-
-/* Before 0.4.0, guest.delete cannot change jobs itself. */
-static gboolean can_purge_in_deletion(const ProxmoxCall *call)
-{
-    if (compat_emulates(COMPAT_PURGE_JOBS))
-        return FALSE;
-
-    g_autoptr(json_t) shown = proxmox_call_gantryd(call, "node.show", NULL, NULL);
-    const NodeItem node = node_item(shown);
-    return feature_is_in_release(FEATURE_PURGE_IN_DELETION, WIRE_OR(node, agent, ""));
 }
 
 /* Looks up the guest's name, which guest.delete requires as confirmation. */
@@ -446,15 +401,10 @@ static json_t *delete_guest(const ProxmoxCall *call, GError **error)
     if (forced && is_running(*live ? live : item.state))
         proxmox_steps_append_agent_call(steps, call->guest, "guest.stop", json_object());
 
-    const gboolean purges = call->args.purge && g_str_equal(call->greeting.role, "admin");
-    const gboolean at_once = purges && can_purge_in_deletion(call);
-    if (at_once)
+    if (call->args.purge && g_str_equal(call->greeting.role, "admin"))
         wire_set_boolean(params, "purge", TRUE);
 
     proxmox_steps_append_agent_call(steps, call->guest, "guest.delete", params);
-    if (purges && !at_once)
-        proxmox_steps_append_agent_call(steps, NULL, "guest.unschedule",
-                                        build_backup_unschedule_params(call));
     return proxmox_start_task_sequence(call, steps, "guest.delete", error);
 }
 
@@ -591,18 +541,15 @@ static json_t *check_migration(const ProxmoxCall *call, GError **error)
 /* Splits addresses such as "10.0.0.5/24" into their parts. */
 static json_t *addresses_to_json(const json_t *addresses)
 {
-    const gboolean old = compat_emulates(COMPAT_API_WORDS);
-    const char *const families[] = {old ? "ipv4" : "inet", old ? "ipv6" : "inet6"};
-
     json_t *made = json_array();
     STRINGS_EACH (text, wire_strings_from_json(addresses)) {
         const char *slash = strchr(text, '/');
         if (slash)
-            json_array_append_new(made, json_pack("{s:o,s:s,s:i}", "ip-address",
-                                                  json_stringn(text, (size_t)(slash - text)),
-                                                  "ip-address-type",
-                                                  families[strchr(text, ':') != NULL], "prefix",
-                                                  (int)g_ascii_strtoll(slash + 1, NULL, 10)));
+            json_array_append_new(
+                made, json_pack("{s:o,s:s,s:i}", "ip-address",
+                                json_stringn(text, (size_t)(slash - text)), "ip-address-type",
+                                strchr(text, ':') ? "inet6" : "inet", "prefix",
+                                (int)g_ascii_strtoll(slash + 1, NULL, 10)));
     }
     return made;
 }

@@ -14,7 +14,6 @@
 #include "backend/guest/kvm/spec/spec.h"
 #include "backend/storage/handle.h"
 #include "backend/storage/image/server.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
@@ -68,9 +67,9 @@ static gboolean back_up_nvram_or_tpm_file(const GuestBackup *backup, const char 
     return backup_writer_add_blob(backup->writer, name, content, length, error);
 }
 
-/* Marks the passed-through disks that this backup includes, by setting `own`. All releases have
- * backed up the writable ones of a running VM, and 0.1.0 also those of a stopped VM; an upgrade
- * must not drop them. live: the running VM's definition, or NULL. */
+/* Marks the passed-through disks that this backup includes, by setting `own`: the writable
+ * ones of a running VM, and those that the last backup has. Without the latter, retention would
+ * remove a disk's last copy. live: the running VM's definition, or NULL. */
 static void mark_passthrough_disks_for_backup(const GuestBackup *backup, GuestSpec *spec,
                                               KvmXml *live)
 {
@@ -78,8 +77,7 @@ static void mark_passthrough_disks_for_backup(const GuestBackup *backup, GuestSp
         if (!disk->name || !disk->passthrough || disk->readonly)
             continue;
         g_autofree char *archive = disk_file_name_in_backup(disk->name, disk->bus);
-        gboolean kept = compat_emulates(COMPAT_BLOCK_BACKUPS) ||
-                        (backup->before && backup_reader_has_file(backup->before, archive));
+        gboolean kept = backup->before && backup_reader_has_file(backup->before, archive);
         disk->own = (live && kvm_disk_find(live, disk->name)) || (kept && !disk->mapping);
     }
 }

@@ -40,10 +40,6 @@ static gpointer migrate_thread(gpointer data)
     if (!moved)
         kvm_error_set(&error, "libvirt could not migrate the VM");
 
-    /* A target with Gantry 0.1.0 does not restore QEMU's ownership of the disk files. In this
-     * case all disks are on shared storage, so do it from this node. */
-    if (moved && !(work->flags & VIR_MIGRATE_NON_SHARED_DISK))
-        kvm_migration_chown_disks(moved);
     g_async_queue_push(work->ended, data);
     return error;
 }

@@ -8,7 +8,6 @@
 #include "backend/guest/kvm/spec/resize.h"
 #include "backend/guest/kvm/vlans.h"
 #include "backend/guest/vlan.h"
-#include "backend/wire/compat.h"
 
 enum { NIC_SECONDS = 20, DISK_SECONDS = 60, POLL_US = 200000 };
 
@@ -533,9 +532,5 @@ gboolean kvm_hotplug(const GuestSettings *settings, const char *native, const Gu
     if (!failure)
         return TRUE;
 
-    /* Without its reason, the caller leaves the change pending. */
-    if (compat_emulates(COMPAT_PENDING_HOTPLUG) &&
-        wire_error_reason(failure) == WIRE_REASON_NOT_APPLIED_LIVE)
-        return wire_fail(error, wire_error_code(failure), "%s", failure->message);
     return wire_pass(error, &failure);
 }

@@ -10,7 +10,6 @@
 #include "backend/storage/filesystem/layer.h"
 #include "backend/storage/image/copy.h"
 #include "backend/storage/tree/tree.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/message.h"
 
 #include <string.h>
@@ -165,7 +164,7 @@ static gboolean prepare_empty_volume(const GuestSpec *spec, const GuestDiskSpec 
             disk->path, spec->name);
 
     /* Scripts rely on a system's empty volume belonging to root. */
-    if (!guest_is_application(spec) || compat_emulates(COMPAT_VOLUME_OWNER))
+    if (!guest_is_application(spec))
         return TRUE;
     return copy_owner_and_mode(&covered, disk->source, error);
 }

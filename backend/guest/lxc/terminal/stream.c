@@ -8,7 +8,6 @@
 #include "backend/guest/lxc/application/log.h"
 #include "backend/guest/lxc/oci.h"
 #include "backend/guest/lxc/terminal/pump.h"
-#include "backend/wire/compat.h"
 #include "init/protocol.h"
 
 #include <errno.h>
@@ -223,8 +222,7 @@ static int run_program(void *payload)
 {
     const Program *program = payload;
     set_up_process_in_container(program);
-    if (!compat_emulates(COMPAT_EXEC_UMASK))
-        (void)program_reset_umask();
+    (void)program_reset_umask();
 
     int code;
     const char *name = "/bin/sh";
