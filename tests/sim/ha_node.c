@@ -103,11 +103,6 @@ void ha_node_step(HaWorld *world, guint node, LeaseEvent event)
     for (guint place = 0; actions.ask && place < machine->lease.voters.count; place++)
         if (place != machine->lease.voters.own)
             send_message(world, node, node_at(machine->members, place), &actions.question);
-    /* Version 0.1.0 does not say what it allows. */
-    if (machine->is_old) {
-        actions.answer.time = 0;
-        actions.answer.is_settled = FALSE;
-    }
     if (actions.reply)
         send_message(world, node, node_at(machine->members, actions.to), &actions.answer);
 
@@ -146,11 +141,9 @@ void ha_node_start_keeper(HaWorld *world, guint node)
 
     machine->keeper_runs = TRUE;
     machine->due = 0;
-    machine->is_old = machine->is_old && !random_once_in(&world->random, 4);
 
     lease_init(&machine->lease, &voters, random_next(&world->random), &machine->times,
                machine->stored, clock_of(world, machine));
-    machine->lease.is_pinned = machine->is_old;
     machine->lease.is_sole =
         machine->record.sole == voters.version ||
         (ha_has_fault(HA_FAULT_OLD_SOLE) && machine->granted == voters.version);
@@ -211,7 +204,7 @@ static void follow_setting(HaWorld *world, guint node)
     if (machine->is_pair)
         wanted = MAX(wanted, HA_PAIR_LEASE);
     gint64 allowed = MAX(wanted, world->usual);
-    if (machine->is_old || !machine->keeper_runs)
+    if (!machine->keeper_runs)
         return;
 
     machine->times = (LeaseTimes){wanted, world->usual, MIN(allowed, machine->stored)};
@@ -339,7 +332,6 @@ static gboolean fill_view(HaWorld *world, guint node, HaView *view, HaGuest *gue
                 !ha_world_hears(world, node, other) || world->nodes[other].state != MACHINE_ON,
             .leaving = machine->away[other] != HA_STAYS,
             .ha_error = world->nodes[other].lacks_watchdog ? "no watchdog" : NULL,
-            .ha_only_running = world->nodes[other].is_old,
             .memory = 1 + random_below(&world->random, 1000)};
     }
 

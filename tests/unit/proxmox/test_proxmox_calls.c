@@ -11,7 +11,7 @@
 #define TASK "{'task':'20261123T101500.000042-n1'}"
 
 typedef struct {
-    /* method -> its answer; an array: one after another; "busy", "old", "missing": refusals */
+    /* method -> its answer; an array: one after another; "busy": a refusal */
     json_t *script;
     GString *changes; /* a line for each: METHOD PARAMS@NODE */
 } Agent;
@@ -50,11 +50,7 @@ static void ask(ProxmoxAgentCall *questions, guint count, gpointer user)
 
         json_t *answers = json_object_get(agent->script, method->name);
         json_t *answer = json_is_array(answers) ? json_array_get(answers, 0) : answers;
-        if (g_strcmp0(json_string_value(answer), "old") == 0)
-            wire_error_set(&question->error, WIRE_ERROR_PARAMS, "it has no such thing");
-        else if (g_strcmp0(json_string_value(answer), "missing") == 0)
-            wire_error_set(&question->error, WIRE_ERROR_METHOD, "it has no such method");
-        else if (json_is_string(answer))
+        if (json_is_string(answer))
             wire_error_set(&question->error, WIRE_ERROR_BUSY, "it is busy");
         else
             question->result = json_deep_copy(answer ? answer : none);
@@ -92,8 +88,6 @@ typedef struct {
     "'zone.list':{'zones':[{'zone':'y'},{'zone':'z'}]},"                                       \
     "'vnet.list':{'vnets':[{'vnet':'a','zone':'y','nodes':{'n1':'ok','n2':'failed'}}]}"
 #define HA "'ha.list':{'guests':[{'id':'vm/100','node':'n2','wanted':false}]}"
-#define OLD_LIST                                                                               \
-    "'guest.list':['old',{'guests':[{'id':'vm/100','type':'vm','state':'running'}]}]"
 #define WORKING(method)                                                                        \
     "'guest.show':{'id':'vm/100','task':'t'},'task.show':{'method':'" method                   \
     "'},'task.wait':{'state':'done'}"
@@ -113,7 +107,7 @@ static const Case cases[] = {
      ":qmshutdown:100:"},
     {"destroy-just-stopped", "DELETE", "/nodes/n1/lxc/100", "{'force':1}",
      "{'guest.show':{'id':'ct/100','name':'a','state':'running','detail':{'state':'stopped'}},"
-     "'guest.spec':'missing','guest.delete':" TASK "}",
+     "'guest.spec':{'digest':'d','spec':{'name':'a'}},'guest.delete':" TASK "}",
      "guest.delete {'all_disks':true,'confirm':'a','disks':[],'guest':'ct/100'}@n1\n", "UPID:"},
     {"sizes", "GET", "/cluster/resources", "{'type':'vm'}",
      "{'guest.list':{'guests':[{'id':'ct/100','type':'ct','state':'running'}]},"
@@ -182,20 +176,13 @@ static const Case cases[] = {
     {"limits-listed", "GET", "/cluster/ha/resources", "{}",
      "{'ha.list':{'guests':[{'id':'vm/100','restarts':1,'moves':1,'stated':[]}]}}", NULL,
      "[{'sid'"},
-    {"limit-for-old-node", "PUT", "/cluster/ha/resources/100", "{'max_restart':1}", "{" HA "}",
+    {"limit-unchanged", "PUT", "/cluster/ha/resources/100", "{'max_restart':1}", "{" HA "}",
      "ha.set {'guest':'vm/100','restarts':1}@\n", "null"},
     {"thin-pool-removed", "DELETE", "/nodes/n1/disks/lvmthin/data", "{'volume-group':'pve'}",
      "{'disk.remove_storage':" TASK "}",
      "disk.remove_storage {'kind':'lvmthin','name':'pve','no_storage':true,'thin_pool':'data',"
      "'wipe':false}@n1\n",
      "UPID:"},
-    {"old-node-stopped", "POST", VM "/status/stop", "{}", "{'guest.stop':['old'," TASK "]}",
-     "guest.stop {'guest':'vm/100','if_running':true}@n1\nguest.stop {'guest':'vm/100'}@n1\n",
-     ":qmstop:100:"},
-    {"old-node-listed", "GET", "/nodes/n1/qemu", "{}", "{" OLD_LIST "}", NULL,
-     "'status':'running'"},
-    {"old-node-among-all", "GET", "/cluster/resources", "{}", "{" OLD_LIST "}", NULL,
-     "'status':'running'"},
     {"pool-taken", "POST", "/pools", "{'poolid':'a'}", "{'pool.list':{'pools':[{'pool':'a'}]}}",
      NULL, "already exists"},
     {"pool-by-type", "GET", "/pools/", "{'poolid':'a','type':'lxc'}",
@@ -269,8 +256,6 @@ static const Case cases[] = {
      "[{'class':'0x020000'}]"},
     {"time-of-node", "GET", "/nodes/n1/time", "{}", "{'node.system':{'zone':'+02','time':100}}",
      NULL, "{'localtime':7300,'time':100,"},
-    {"time-of-old-node", "GET", "/nodes/n1/time", "{}",
-     "{'node.system':'missing','node.setup':{'zone':'+02'}}", NULL, "'timezone':'+02'"},
     {"peaks", "GET", "/nodes/n1/rrddata", "{'timeframe':'hour','cf':'MAX'}",
      "{'node.history':{'start':90,'step':30,'series':{'cpu':[null,null,null,null],'load':[1,4,"
      "2,null]}}}",

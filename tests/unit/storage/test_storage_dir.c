@@ -89,7 +89,7 @@ static void test_life(Fixture *self, gconstpointer data)
 
     g_assert_true(driver->resize(&disk, 16 * MIB, &self->error));
     g_assert_false(driver->resize(&disk, 15 * MIB, &self->error));
-    expect(self, WIRE_ERROR_FAILED);
+    expect(self, WIRE_ERROR_PARAMS);
     g_assert_cmpuint(size_of(self, volume), ==, 16 * MIB);
 
     g_assert_true(driver->snapshot(&disk, "before", NULL, &self->error));

@@ -133,7 +133,7 @@ static void check_resize(const char *volume, guint64 mebibytes, const char *prop
     g_assert_cmpint(handle.driver->resize(&handle, mebibytes << 20, &error), ==,
                     property != NULL);
     if (error && g_strrstr(error->message, "cannot shrink"))
-        g_assert_error(error, WIRE_ERROR, WIRE_ERROR_FAILED);
+        g_assert_error(error, WIRE_ERROR, WIRE_ERROR_PARAMS);
 
     (void)g_file_get_contents("property", &set, NULL, NULL);
     (void)g_unlink("property");
