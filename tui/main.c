@@ -157,7 +157,7 @@ static int run_console(const Options *options, char *const *targets)
  * be named "clone". */
 static gboolean argv_is_command_not_ssh_targets(const Options *options, char *const *words)
 {
-    if (command_argv_is_reserved(words))
+    if (command_is_top_level_name(words[0]))
         return TRUE;
     if (!command_argv_looks_like_command(words))
         return FALSE;

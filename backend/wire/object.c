@@ -43,8 +43,6 @@ static const ObjectField node_fields[] = {
     {"maintenance", "boolean", NULL, "the node was drained, and gets no guests"},
     {"members", "integer", NULL, "cluster nodes that this node sees, including itself"},
     {"cluster_size", "integer", NULL, "nodes that the cluster has"},
-    {"compat", "string", NULL, "the release whose behaviour the cluster keeps: 0.1 to 0.3"},
-    {"compat_mode", "string", NULL, "the same, or 0.1-only if 0.1 does not include 0.2"},
     {"peers", "objects", NULL,
      "the nodes of the cluster, each with name, addresses, member (whether it is online), and "
      "lost_since if it is not"},
@@ -193,7 +191,7 @@ static const ObjectField event_fields[] = {
     {"object", "string", NULL, "the affected object"},
     {"text", "string", NULL, "what happened"},
     {"code", "string", NULL,
-     "task-failed, alarm-raised, alarm-cleared or other; null if logged before 0.4.0"},
+     "task-failed, alarm-raised, alarm-cleared or other; null if it was logged without one"},
     {"who", "string", NULL, "the user who caused the event, if any"},
     {"output", "string", NULL, "the guest's last lines, for those who may read its log"},
     {NULL, NULL, NULL, NULL},

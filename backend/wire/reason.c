@@ -9,7 +9,7 @@
 static const struct {
     WireReason reason;
     const char *code, *field, *words;
-} released_errors[] = {
+} stored_errors[] = {
     {WIRE_REASON_UNKNOWN_PARAMETER, "params", NULL, " has no parameter '"},
     {WIRE_REASON_NOT_CONFIRMED, "params", "confirm"},
     {WIRE_REASON_MISSING_PARAMETER, "params", NULL, " needs the parameter '"},
@@ -48,14 +48,14 @@ WireReason wire_reason_read(const json_t *data, const char *message)
     if (name || !message)
         return wire_reason_from_name(name);
 
-    for (size_t i = 0; i < G_N_ELEMENTS(released_errors); i++) {
-        if (!member_matches(data, "code", released_errors[i].code))
+    for (size_t i = 0; i < G_N_ELEMENTS(stored_errors); i++) {
+        if (!member_matches(data, "code", stored_errors[i].code))
             continue;
-        if (!member_matches(data, "field", released_errors[i].field))
+        if (!member_matches(data, "field", stored_errors[i].field))
             continue;
 
-        if (!released_errors[i].words || strstr(message, released_errors[i].words))
-            return released_errors[i].reason;
+        if (!stored_errors[i].words || strstr(message, stored_errors[i].words))
+            return stored_errors[i].reason;
     }
     return WIRE_REASON_OTHER;
 }
@@ -65,38 +65,19 @@ WireReason wire_reason_of_task(const json_t *task)
     return wire_reason_read(task, wire_get_string(task, "error", NULL));
 }
 
-void wire_reason_complete_task(json_t *task)
-{
-    if (wire_get_string(task, "code", NULL) && !wire_get_string(task, "reason", NULL))
-        wire_set_string(task, "reason", wire_reason_name(wire_reason_of_task(task)));
-}
-
-/* Returns the task's ID (g_free), or NULL. */
-static char *read_holder(const json_t *data, const char *message)
-{
-    if (json_object_get(data, "reason"))
-        return g_strdup(wire_get_string(data, "task", NULL));
-
-    g_auto(GStrv) parts =
-        g_regex_split_simple("\\(([0-9]{8}T[^ ()]+)\\) is [a-z]+; wait for it", message, 0, 0);
-    return g_strv_length(parts) > 1 ? g_strdup(parts[1]) : NULL;
-}
-
 GError *wire_error_from_json(const json_t *error)
 {
     const json_t *data = json_object_get(error, "data");
     const char *message = wire_get_string(error, "message", "the agent reported an error");
     const WireErrorCode code = wire_error_from_name(wire_get_string(data, "code", "failed"));
-    const WireReason reason = wire_reason_read(data, message);
+    const WireReason reason = wire_reason_from_name(wire_get_string(data, "reason", NULL));
 
     GError *made = NULL;
     wire_error_set_with_reason(&made, reason, code, wire_get_string(data, "field", NULL), "%s",
                                message);
     wire_error_take_remedy(&made, remedy_copy_from(data));
 
-    if (reason == WIRE_REASON_HELD_BY_TASK) {
-        g_autofree char *holder = read_holder(data, message);
-        wire_error_set_holder(&made, holder);
-    }
+    if (reason == WIRE_REASON_HELD_BY_TASK)
+        wire_error_set_holder(&made, wire_get_string(data, "task", NULL));
     return made;
 }

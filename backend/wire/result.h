@@ -35,7 +35,6 @@ typedef struct WireField {
     const char *help;
     const char *heading; /* column heading; NULL: no column. Columns keep this order */
     WireFormat as;
-    const char *since; /* the release that added the column to a released table, or NULL */
 } WireField;
 
 typedef struct WireList {

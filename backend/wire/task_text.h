@@ -26,7 +26,7 @@ typedef struct {
 char *task_text_format_title(const TaskTextFacts *facts);
 /* Returns the message that reports the success of a method call. */
 char *task_text_format_outcome(const TaskTextFacts *facts);
-/* Returns the title of a task object, audit entry or schedule, also from an older agent. */
+/* Returns the title of a task object, audit entry or schedule. */
 char *task_text_title_from_json(const json_t *object);
 /* Returns the object's parameters (stored as text in an audit entry): a new reference, or
  * NULL. */

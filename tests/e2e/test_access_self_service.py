@@ -93,7 +93,7 @@ def full_pool(lab):
     for verb in ("ls", "usage"):
         words = command(lab, "rosa", "pool", verb, "--wide").stdout.split()
         holds(f"pool {verb} has sum and limit", "32.0 MiB of 32.0 MiB", " ".join(words))
-        check("but not in a pipe", " of " not in lab.gantry("pool", verb))
+    holds("the list has them in a pipe too", " of ", lab.gantry("pool", "ls"))
 
 
 def uploads(lab):

@@ -128,14 +128,6 @@ def refusals(lab):
     refused("a run needs a job", "state", "job-run", rpc, "snapshot.all", keep_last=1)
 
 
-def host_named_snapshot(lab):
-    lab.sh('echo "$1" >/run/ssh-config', "Host snapshot\n HostName 127.0.0.1\n Port 1\n UserKnownHostsFile /run/known")
-    lab.sh('ssh-keygen -q -t ed25519 -N "" -f /run/key && echo "[127.0.0.1]:1 $(cat /run/key.pub)" >/run/known')
-    lib.fails("the noun alone is a host that SSH knows", lab.try_gantry("-F", "/run/ssh-config", "--plain", "snapshot"),
-              status=4)
-    lib.succeeds("and with a verb a command", lab.try_gantry("-F", "/run/ssh-config", "snapshot", "jobs"))
-
-
 def failing_guests(lab):
     rpc = lab.rpc()
     lab.sh("mkdir -p /srv/small && mount -t tmpfs -o size=40m tmpfs /srv/small")
@@ -390,6 +382,6 @@ def in_console(lab):
         console.go("A", r"disks \(protected by an admin\)")
 
 
-lib.run_cases([rotation, refusals, host_named_snapshot, failing_guests, failed_deletion, retention, during_backup,
+lib.run_cases([rotation, refusals, failing_guests, failed_deletion, retention, during_backup,
                restore, disk_move, migration, expendable, container_downtime, tenants, admins_protection, in_console,
                failed_disk_move], nodes=2, cluster=True, prepare=media)

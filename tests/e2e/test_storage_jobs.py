@@ -53,9 +53,8 @@ def redirected(lab):
 
         same("a bucket names the jobs", moved, named(rpc.call("storage.add", storage="cloud", **BUCKET)))
         same("which go there", "cloud", jobs(rpc)["nightly"].get("destination"))
-        check("the piped table is as before", "cloud" not in lab.gantry("backup", "jobs"))
-        holds("a terminal shows it", "cloud",
-              lab.run("script", "-qec", "stty cols 200; gantry backup jobs", "/dev/null"))
+        last = {row.split()[0]: row.split()[-1] for row in lab.gantry("backup", "jobs").splitlines()}
+        same("a piped table shows it last", "cloud", last["nightly"])
 
 
 def one_node(lab):

@@ -409,7 +409,7 @@ static bool can_dismiss_for_all(const IssueList *self, const json_t *issue)
 {
     JSON_MEMBERS (id, index, json_object_get(issue, "tasks")) {
         const ModelNode *node = model_node_at(self->model, (guint)json_integer_value(index));
-        if (!node || !issues_node_lists_tasks(node))
+        if (!node)
             return false;
 
         const int role = node->pool_methods ? node->cluster_role : node->role;

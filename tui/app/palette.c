@@ -555,7 +555,7 @@ static void rank_keyword_action_higher(GArray *hits, const char *typed, unsigned
 }
 
 /* Stores the guests that one node found for the palette's search, and queries the next node;
- * call it with a NULL result to start. An older agent refuses the search, so finds nothing. */
+ * call it with a NULL result to start. */
 static void continue_guest_search_on_next_node(const json_t *result, const GError *error,
                                                gpointer user)
 {

@@ -1,12 +1,10 @@
 #include "tui/app/problem_feed.h"
 
 #include "backend/base/each.h"
-#include "backend/doctor/problem.h"
 #include "backend/wire/message.h"
-#include "tui/model/issues.h"
 
 enum { DEADLINE = 30000, GATHER = 100 }; /* ms */
-/* Seconds. Failed tasks expire, and agents before 0.5.0 do not announce an acceptance. */
+/* Seconds. A failed task expires without notice. */
 enum { ASK_AGAIN = 15 };
 
 typedef struct {
@@ -37,12 +35,10 @@ static void on_listed(const json_t *result, const GError *error, gpointer user)
 
     source->call = NULL;
     feed->lists[source->node] = problems;
-    JSON_EACH (problem, problems)
-        problem_complete(problem);
 
     if (error || json_array_size(problems) > 0)
         source->due = MIN(source->due, g_get_monotonic_time() + ASK_AGAIN * G_TIME_SPAN_SECOND);
-    if (before != problems && !json_equal(before, problems))
+    if (feed->changed && before != problems && !json_equal(before, problems))
         feed->changed(feed->user);
 }
 
@@ -56,10 +52,7 @@ void problem_feed_poll(ProblemFeed *feed)
             source->findings_changed == node->findings_changed)
             continue;
 
-        json_t *params = json_object();
-        if (issues_node_lists_tasks(node))
-            wire_set_boolean(params, "tasks", TRUE);
-
+        json_t *params = json_pack("{s:b}", "tasks", TRUE);
         *source = (Source){feed, node->base.node, .due = G_MAXINT64,
                            .findings_changed = node->findings_changed};
         source->call = cluster_call(feed->cluster, source->node, "problem.list", params,
@@ -126,6 +119,14 @@ void problem_feed_free(ProblemFeed *feed)
     for (guint node = 0; node < MODEL_NODES_MAX; node++)
         forget_node(feed, node);
     g_free(feed);
+}
+
+bool problem_feed_is_asking(const ProblemFeed *feed)
+{
+    for (guint node = 0; node < MODEL_NODES_MAX; node++)
+        if (feed->sources[node].call)
+            return true;
+    return false;
 }
 
 json_t *const *problem_feed_get_lists(const ProblemFeed *feed)

@@ -460,14 +460,6 @@ gboolean client_select_node(Client *client, const char *name, GError **error)
     return fail_unknown_node(client, name, error);
 }
 
-gboolean client_supports_protocol_minor(const Client *client, int minor)
-{
-    PTR_EACH (const ClientNode, node, client->nodes)
-        if (!node->error && connection_peer(node->connection)->minor < minor)
-            return FALSE;
-    return TRUE;
-}
-
 void client_free(Client *client)
 {
     if (!client)
@@ -540,9 +532,5 @@ json_t *client_call(Client *client, Connection *connection, const char *method, 
 
     if (answer.error)
         g_propagate_error(error, answer.error);
-
-    const WireMethod *row = wire_method_find(method);
-    if (row && wire_parameter_find(row, "task"))
-        wire_reason_complete_task(answer.result);
     return answer.result;
 }

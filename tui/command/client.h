@@ -62,9 +62,6 @@ gboolean client_connect_named_nodes(Client *client, const json_t *names, GError 
  * NOT_FOUND if there is none. */
 gboolean client_select_node(Client *client, const char *name, GError **error);
 
-/* Returns TRUE if all connected agents support that minor protocol version. An older agent
- * refuses parameters that are only optimizations. */
-gboolean client_supports_protocol_minor(const Client *client, int minor);
 guint client_node_count(const Client *client);
 ClientNode *client_node_at(Client *client, guint index);
 /* Returns that node's connection, or NULL with the reason why it is not connected. */

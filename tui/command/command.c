@@ -40,15 +40,6 @@ gboolean command_is_top_level_name(const char *word)
     return command_is_command_noun(word) || text_is_any(word, "help", "version", "__complete");
 }
 
-gboolean command_argv_is_reserved(char *const *words)
-{
-    /* Until 0.3.0 these were no nouns, so without a verb each can still be a host. */
-    if (text_is_any(words[0], "installer", "snapshot"))
-        return command_find_command_or_alias(words[0], words[1]) != NULL;
-
-    return command_is_top_level_name(words[0]);
-}
-
 gboolean command_argv_looks_like_command(char *const *words)
 {
     return command_is_top_level_name(words[0]) || command_argv_looks_mistyped(words);
@@ -178,9 +169,6 @@ static gboolean choose_node(const CommandContext *cmd, GError **error)
         return FALSE;
     if (g_str_equal(node, "all") && cmd->command->run == command_node_upgrade)
         return command_add_did_you_mean_hint(error, "--all");
-    /* Keep the exit status that node drain has always returned. */
-    if (cmd->command->run == command_node_drain)
-        (*error)->code = WIRE_ERROR_UNREACHABLE;
     return FALSE;
 }
 
@@ -264,10 +252,7 @@ static int run_command(const Command *command, CommandOptions *options, char *co
     if (!command_check_guest_names(&cmd, &error))
         return command_report_error(error);
 
-    output_set_compat_loader(command_load_compat_setting, &cmd);
-    const gboolean succeeded = run_command_handler(&cmd, &error);
-    output_set_compat_loader(NULL, NULL);
-    if (succeeded)
+    if (run_command_handler(&cmd, &error))
         return status;
 
     if (cmd.guests->len == 1 && !command->type &&

@@ -18,9 +18,6 @@ typedef struct {
 /* Whether the word is the first word of a command. */
 gboolean command_is_top_level_name(const char *word);
 
-/* Whether the arguments are a command even if SSH knows hosts of these names. */
-gboolean command_argv_is_reserved(char *const *words);
-
 /* Returns TRUE if the arguments are a command, possibly mistyped, rather than targets. */
 gboolean command_argv_looks_like_command(char *const *words);
 

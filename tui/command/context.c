@@ -100,7 +100,7 @@ gboolean command_print_result(const CommandContext *cmd, const json_t *value)
     if (cmd->options->format == OUTPUT_YAML)
         text = output_format_yaml(value);
     else if (table && json_is_array(value) && cmd->command->columns)
-        text = output_format_table(command_get_columns_for_compat_mode(cmd), value);
+        text = output_format_table(cmd->command->columns, value);
     else if (table && json_is_object(value))
         text = output_json_object_to_text(value, cmd->command->object);
     else

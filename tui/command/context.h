@@ -105,12 +105,6 @@ void command_print_task_result_notes(const json_t *result);
 /* Returns new parameters for a call about that task. */
 json_t *command_build_task_id_params(const char *task);
 
-/* Sets the emulated release (wire/compat.h) to that of the first node that replies. Blocks. */
-void command_load_compat_setting(const CommandContext *cmd);
-/* Returns the command's table columns, or those of 0.1.0 if the cluster is in that
- * compatibility mode. Makes a blocking call to an agent only if the two sets differ. */
-const CommandColumn *command_get_columns_for_compat_mode(const CommandContext *cmd);
-
 /* ---- the functions of the commands, by file ---- */
 
 /* show.c: these commands query all nodes, unless the user names an object */

@@ -47,7 +47,7 @@ WIRE_STRUCT(DeviceArguments, device_arguments, DEVICE)
       .help = "wipe only the disk with this id of 'gantry disk show'; default: the present one")
 
 #define STORAGE_SET(X) \
-    X(BOOLEAN, grow, .since = "0.5.0", \
+    X(BOOLEAN, grow, \
       .help = "on lvm, take the space that the storage's disks have gained")
 WIRE_STRUCT(StorageSetArguments, storage_set_arguments, STORAGE_SET)
 

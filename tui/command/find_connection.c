@@ -34,8 +34,7 @@ static Connection *find_node_owning_named_object(const CommandContext *cmd,
     for (guint i = 0; i < client_node_count(cmd->client); i++) {
         const ClientNode *node = client_node_at(cmd->client, i);
         g_autoptr(GError) failure = NULL;
-        GuestShowParams guest = {.guest = json_string_value(name),
-                                 .brief = client_supports_protocol_minor(cmd->client, 1)};
+        GuestShowParams guest = {.guest = json_string_value(name), .brief = true};
         json_t *params = parameter->type == WIRE_TYPE_GUEST
                              ? guest_show_params_json(&guest)
                              : json_pack("{s:O}", parameter->name, name);

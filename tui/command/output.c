@@ -1,11 +1,9 @@
 #include "tui/command/output.h"
 
 #include "backend/base/each.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/message.h"
 #include "backend/wire/task_text.h"
 #include "tui/model/units.h"
-#include "tui/prompt/ask.h"
 #include "tui/screen/text.h"
 
 #include <errno.h>
@@ -18,50 +16,16 @@
 
 enum { CELL_MAX = 64 };
 
-/* ---- which columns are printed ---- */
-
-#define LAST_PIPED_RELEASE "0.3.0" /* never raise it */
-/* The `since` of a column that 0.4.0 printed into pipes all the same. */
-#define PIPED_BY_0_4 "0.4.0, piped"
-
-static struct {
-    gboolean wide;
-    void (*load_compat)(const CommandContext *cmd);
-    const CommandContext *cmd;
-} settings;
+static gboolean is_wide;
 
 void output_set_wide(void)
 {
-    settings.wide = TRUE;
+    is_wide = TRUE;
 }
 
 gboolean output_is_wide(void)
 {
-    return settings.wide;
-}
-
-void output_set_compat_loader(void (*load)(const CommandContext *cmd),
-                              const CommandContext *cmd)
-{
-    settings.load_compat = load;
-    settings.cmd = cmd;
-}
-
-static gboolean is_printed(const CommandColumn *column)
-{
-    if (!column->since || settings.wide)
-        return TRUE;
-    if (isatty(STDOUT_FILENO) || prompts_are_shown_in_tui_dialog())
-        return TRUE;
-
-    const gboolean is_of_0_4 = g_str_equal(column->since, PIPED_BY_0_4);
-    if (!is_of_0_4 && strverscmp(column->since, LAST_PIPED_RELEASE) > 0)
-        return FALSE;
-
-    if (settings.load_compat)
-        settings.load_compat(settings.cmd);
-    settings.load_compat = NULL;
-    return !compat_emulates(is_of_0_4 ? COMPAT_TABLES_0_3 : COMPAT_TABLES_0_2);
+    return is_wide;
 }
 
 /* ---- cells ---- */
@@ -163,8 +127,6 @@ char *output_format_row_as_line(const CommandColumn *columns, const json_t *row)
 {
     GString *line = g_string_new(NULL);
     for (const CommandColumn *column = columns; column->key; column++) {
-        if (!is_printed(column))
-            continue;
         g_autofree char *cell = output_format_cell(column, json_object_get(row, column->key));
         text_append_item(line, "  ", "%s", cell);
     }
@@ -191,12 +153,10 @@ static void table_grid_clear(Grid *grid)
 
 static Grid grid_from_rows(const CommandColumn *columns, const json_t *rows)
 {
-    g_autoptr(GPtrArray) printed = g_ptr_array_new();
-    for (const CommandColumn *column = columns; column->key; column++)
-        if (is_printed(column))
-            g_ptr_array_add(printed, (gpointer)(gintptr)column);
+    Grid grid = {.rows = json_array_size(rows) + 1};
+    while (columns[grid.columns].key)
+        grid.columns++;
 
-    Grid grid = {.rows = json_array_size(rows) + 1, .columns = printed->len};
     grid.cells = g_new0(char **, grid.rows);
     grid.widths = g_new0(int, grid.columns);
     grid.right = g_new0(gboolean, grid.columns);
@@ -204,10 +164,9 @@ static Grid grid_from_rows(const CommandColumn *columns, const json_t *rows)
         grid.cells[r] = g_new0(char *, grid.columns + 1);
         const json_t *row = r ? json_array_get(rows, r - 1) : NULL;
         for (size_t c = 0; c < grid.columns; c++) {
-            const CommandColumn *column = printed->pdata[c];
-            const json_t *value = json_is_array(row)
-                                      ? json_array_get(row, (size_t)(column - columns))
-                                      : json_object_get(row, column->key);
+            const CommandColumn *column = &columns[c];
+            const json_t *value =
+                json_is_array(row) ? json_array_get(row, c) : json_object_get(row, column->key);
             char *cell = r ? format_row_cell(column, row, value) : g_strdup(column->heading);
             grid.cells[r][c] = cell;
             grid.widths[c] = MAX(grid.widths[c], text_display_width(cell, true));
@@ -356,25 +315,6 @@ static gboolean is_array_of_objects(const json_t *value)
     return json_is_object(json_array_get(value, 0));
 }
 
-/* Members that were added to the rows of a released list, which has a column for each member.
- */
-static const struct {
-    const char *list, *member, *since;
-} later_members[] = {
-    {"volumes", "file_size", "0.3.0"}, {"volumes", "deleted_guest", "0.3.0"},
-    {"volumes", "growth", "0.4.0"},    {"files", "node", PIPED_BY_0_4},
-    {"kept", "node", PIPED_BY_0_4},
-};
-
-static const char *find_release_of_member(const char *list, const char *member)
-{
-    for (size_t i = 0; i < G_N_ELEMENTS(later_members); i++)
-        if (g_str_equal(later_members[i].list, list) &&
-            g_str_equal(later_members[i].member, member))
-            return later_members[i].since;
-    return NULL;
-}
-
 /* Appends a table whose columns are the keys of all objects, in order of appearance: an empty
  * drive has fewer keys than a disk. */
 static void append_rows_as_text_table(GString *text, ObjectKind kind, const char *title,
@@ -389,13 +329,16 @@ static void append_rows_as_text_table(GString *text, ObjectKind kind, const char
     JSON_EACH (row, rows)
         (void)json_object_update_missing(keys, row);
 
+    /* This member comes and goes with the data, and must not shift the other columns. */
+    if (json_object_del(keys, "growth") == 0)
+        json_object_set_new(keys, "growth", json_null());
+
     JSON_MEMBERS (key, value, keys) {
         if (count == COLUMNS_MAX)
             break;
         const char *suffix;
         g_autofree char *clean = text_sanitize(key), *upper = g_ascii_strup(clean, -1);
         columns[count] = column_format_for_field(kind, key, &suffix);
-        columns[count].since = find_release_of_member(title, key);
         g_ptr_array_add(headings, g_strconcat(upper, suffix, NULL));
         columns[count++].heading = headings->pdata[headings->len - 1];
     }

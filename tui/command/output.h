@@ -4,10 +4,7 @@
  * control characters, no colour and no trailing whitespace. An unknown value is a dash. If a
  * few long cells make a table too wide for the terminal, those cells overflow their columns
  * untruncated, so that the other rows still fit on one line.
- *
- * Scripts read tables by position, so a table in a pipe or a file keeps the columns that it had
- * in 0.3.0, or in 0.2.0 under that compat setting. A column with a later `since` appears only
- * on a terminal and with --wide. tests/compat has each release's heads. */
+ * A table has the same columns in a pipe as on a terminal. */
 #pragma once
 
 #include "tui/command/command.h"
@@ -16,11 +13,6 @@
 /* The option --wide, for the whole process. */
 void output_set_wide(void);
 gboolean output_is_wide(void);
-
-/* load sets the emulated release (wire/compat.h). That takes a call to an agent, so it runs at
- * most once, when a column depends on it. NULL: there is no agent to ask. */
-void output_set_compat_loader(void (*load)(const CommandContext *cmd),
-                              const CommandContext *cmd);
 
 /* Formats a table. rows: an array of objects, or of arrays with a value for each column. Caller
  * frees; ends with a newline. */

@@ -57,17 +57,13 @@ static json_t *configure_guest(const CommandContext *cmd, Connection *connection
                        ANSWER_DEADLINE, error);
 }
 
-/* The fields must not change if the metadata would then be refused. Agents before 0.5.0 cannot
- * tell. */
+/* The fields must not change if the metadata would then be refused. */
 static gboolean check_metadata(const CommandContext *cmd, Connection *connection,
                                GError **error)
 {
-    g_autoptr(GError) failure = NULL;
     g_autoptr(json_t) plan =
-        command_call_with_command_params(cmd, connection, "guest.set_plan", &failure);
-    if (plan || wire_error_code(failure) == WIRE_ERROR_METHOD)
-        return TRUE;
-    return wire_pass(error, &failure);
+        command_call_with_command_params(cmd, connection, "guest.set_plan", error);
+    return plan != NULL;
 }
 
 static gboolean set_fields_and_metadata(const CommandContext *cmd, Connection *connection,
@@ -84,7 +80,7 @@ static gboolean set_fields_and_metadata(const CommandContext *cmd, Connection *c
     if (!has_metadata)
         return TRUE;
 
-    command_join_change_to_task(connection, metadata, task_reply(started).task);
+    command_join_change_to_task(metadata, task_reply(started).task);
     g_autoptr(json_t) done =
         command_send_rpc(cmd, connection, cmd->method->name, json_incref(metadata), error);
     if (!done)

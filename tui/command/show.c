@@ -245,9 +245,7 @@ json_t *command_query_all_nodes(const CommandContext *cmd)
 static void request_only_displayed_fields(const CommandContext *cmd)
 {
     GuestListParams params = guest_list_params(cmd->params);
-    if (!wire_parameter_find(cmd->method, "rows") || !command_is_human_output(cmd) ||
-        !client_supports_protocol_minor(
-            cmd->client, WIRE_PROTOCOL_MINOR)) /* older agents reject unknown columns */
+    if (!wire_parameter_find(cmd->method, "rows") || !command_is_human_output(cmd))
         return;
 
     g_autoptr(json_t) keys = json_array();

@@ -16,7 +16,6 @@
 
 #include <string.h>
 
-#include "tui/command/guest/take.h"
 #include "tui/command/guest/tune.h"
 #include "tui/command/install/image/build.h"
 #include "tui/command/install/installer.h"
@@ -121,7 +120,7 @@ static const Command commands[] = {
     {"guest", "update", command_guest_update, "guest.update", OWN(UPDATE_ARGUMENTS),
      .confirms = true},
     {"guest", "tune", command_guest_tune, "guest.tune", PLANNED},
-    {"guest", "take", command_guest_take, "guest.take", OWN(AT_NODE), .at_node = true,
+    {"guest", "take", command_run_method, "guest.take", OWN(AT_NODE), .at_node = true,
      .takes_over = true},
     {"guest", "definition", command_call_and_print_text, "guest.definition", "text"},
     {"guest", "spec", command_call_and_print_text, "guest.spec", "spec"},
@@ -481,8 +480,7 @@ CommandColumn *command_columns_for_rpc_result(const WireMethod *method, const ch
             g_array_append_vals(columns,
                                 &(CommandColumn){.key = field->name,
                                                  .heading = field->heading,
-                                                 .as = field->as,
-                                                 .since = field->since},
+                                                 .as = field->as},
                                 1);
     return (gpointer)g_array_free(columns, FALSE);
 }

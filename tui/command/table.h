@@ -12,8 +12,6 @@ typedef struct {
     const char *key;
     const char *heading;
     WireFormat as;
-    const char
-        *since; /* the release that added it to a released table, or NULL; see output.h */
 } CommandColumn;
 
 /* What --plan does; see plan.h. */

@@ -84,8 +84,8 @@ static const CommandColumn forward_columns[] = {
     {"vnet", "VNET"}, {"protocol", "PROTOCOL"}, {"port", "PORT"},
     {"node", "NODE"}, {"guest", "GUEST"},       {"name", "NAME"},
     {"to", "TO"},     {"problem", "PROBLEM"},
-    {"last_port", "LAST-PORT", .since = "0.3.0"},
-    {"address", "ADDRESS", .since = "0.3.0"},
+    {"last_port", "LAST-PORT"},
+    {"address", "ADDRESS"},
     {NULL}};
 
 static const CommandColumn zone_columns[] = {{"zone", "ZONE"},       {"vnets", "VNETS"},

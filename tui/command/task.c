@@ -164,8 +164,8 @@ void command_print_task_result_notes(const json_t *result)
                              notes.unrecorded);
 }
 
-/* Nobody needs to be notified of a refusal that a person has read. An older agent lacks the
- * method, and a failure costs only that notification. */
+/* Nobody needs to be notified of a refusal that a person has read. A failure costs
+ * only that notification. */
 static void mark_error_as_seen(const CommandContext *cmd, Connection *connection,
                                const char *task)
 {

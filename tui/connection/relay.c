@@ -298,10 +298,6 @@ static void on_relay_stream_reply(const json_t *result, const GError *error, gpo
             (Stream){relay, descriptor, .in = g_byte_array_new(), .out = g_byte_array_new()};
         g_ptr_array_add(relay->streams, stream);
         update_fd_watch(stream, &stream->node_watch, descriptor, G_IO_IN);
-    } else if (error && wire_error_code(error) == WIRE_ERROR_METHOD) {
-        wire_error_set(&failure, WIRE_ERROR_VERSION,
-                       "%s can't import guests: upgrade its agent",
-                       connection_name(relay->node));
     }
 
     report_setup_result(relay, failure ? failure : error);

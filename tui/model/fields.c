@@ -199,7 +199,6 @@ static const ModelField node_fields[] = {
     FIELD(ModelNode, "time_offset", "offset s", DOUBLE, NUMBER, 8, time_offset),
     FIELD(ModelNode, "kvm", "kvm", FLAG, YES, 3, kvm),
     FIELD(ModelNode, "kvm_reason", "why no kvm", STRING, TEXT, 20, kvm_reason),
-    FIELD(ModelNode, "compat", "compat", STRING, TEXT, 6, compat),
     FIELD(ModelNode, "kernel", "Kernel", STRING, TEXT, 16, kernel),
     FIELD(ModelNode, "agent", "gantryd", STRING, TEXT, 8, agent),
     FIELD(ModelNode, "libvirt", "libvirt", STRING, TEXT, 8, libvirt),

@@ -15,7 +15,6 @@ json_t *findings_from_node_error(const char *node, const GError *error)
         WireErrorCode code;
         const char *remedy;
     } unchecked[] = {
-        {WIRE_ERROR_METHOD, "upgrade Gantry there: its agent has no doctor yet"},
         {WIRE_ERROR_NOT_ALLOWED, "ask an administrator for a role there"},
         {WIRE_ERROR_AUTH, "check that you can log in there by SSH"},
     };

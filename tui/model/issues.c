@@ -7,7 +7,6 @@
 #include "backend/wire/event_codes.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/results.h"
-#include "backend/wire/release/features.h"
 #include "backend/wire/remedy.h"
 #include "tui/model/alarm_groups.h"
 #include "tui/model/parameter.h"
@@ -184,7 +183,7 @@ static json_t *parse_remedy(const char *text)
     return text ? json_loads(text, 0, NULL) : NULL;
 }
 
-/* For an agent before 0.4.0, and until another has answered. */
+/* Until the node has listed its problems. */
 static void add_reports_of_alarms(const Collector *self, const ModelNode *node)
 {
     g_autoptr(json_t) facts = json_pack("{s:s}", "name", node->name);
@@ -206,30 +205,6 @@ static void add_reports_of_alarms(const Collector *self, const ModelNode *node)
     }
 }
 
-bool issues_node_lists_tasks(const ModelNode *node)
-{
-    return feature_is_in_release(FEATURE_TASKS_AS_PROBLEMS, node->agent);
-}
-
-static void add_reports_of_tasks(const Collector *self, const ModelNode *node)
-{
-    PTR_EACH (const ModelTask, task, model_get_objects_of_kind(self->model, OBJECT_TASK)) {
-        if (task->base.node != node->base.node || g_strcmp0(task->state, "failed") != 0)
-            continue;
-        if (!task_is_not_paired_migration_target(&task->base, (gpointer)(gintptr)self->model))
-            continue;
-
-        g_autofree char *title = task_title(task);
-        g_autoptr(json_t) item = json_pack(
-            "{s:s,s:s,s:s*,s:s*,s:s*,s:s*,s:s*,s:s*,s:f,s:o*}", "id", task->base.id, "node",
-            node->name, "method", task->method, "object", task->object, "name", task->name,
-            "title", title, "owner", task->owner, "error", task->error, "ended", task->ended,
-            REMEDY_MEMBER, parse_remedy(task->remedy));
-        if (item)
-            add_report(self, node, problem_from_task(item, (gint64)self->context->opened));
-    }
-}
-
 static void add_reports_of_node(const Collector *self, const ModelNode *node)
 {
     const json_t *listed =
@@ -239,8 +214,6 @@ static void add_reports_of_node(const Collector *self, const ModelNode *node)
 
     if (!listed)
         add_reports_of_alarms(self, node);
-    if (!issues_node_lists_tasks(node))
-        add_reports_of_tasks(self, node);
 }
 
 /* Standalone nodes repeat each other's names. */
@@ -532,8 +505,7 @@ static void index_by_guest(const Collector *self, json_t *by_guest)
 
 /* ---- the doctor's advice ---- */
 
-/* Whether the finding is open, and in no list of problems. Agents before 0.4.0 list their
- * faults only as findings. */
+/* Whether the finding is open, and in no list of problems. */
 static bool is_advice(FindingItem finding)
 {
     if (doctor_is_alarm_check_name(finding.check) || !WIRE_OR(finding, advice, true))
@@ -625,7 +597,7 @@ static bool is_event_already_reported(const Model *model, const ModelEvent *even
 
     if (event->code)
         return g_str_equal(event->code, EVENT_CODE_TASK_FAILED);
-    return g_str_has_prefix(event->text, "Could not "); /* logged before 0.4.0 */
+    return g_str_has_prefix(event->text, "Could not "); /* stored without a code */
 }
 
 static void add_missed_error_events(const Collector *self)

@@ -52,8 +52,6 @@ json_t *issues_list_advice(const Model *model, const json_t *findings);
  */
 const json_t *issues_of_guest(const json_t *by_guest, const ModelObject *guest);
 
-/* Whether the node's agent lists failed tasks as problems, and can dismiss them. */
-bool issues_node_lists_tasks(const ModelNode *node);
 /* Returns a short word (g_free) that stands for this line until it happens again. */
 char *issue_digest(const json_t *issue);
 /* Copies the id, remedy and command of one of the doctor's findings to the issue. */

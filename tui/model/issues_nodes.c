@@ -3,7 +3,6 @@
 
 #include "backend/base/each.h"
 #include "backend/wire/message.h"
-#include "backend/wire/release/features.h"
 #include "backend/wire/remedy.h"
 #include "tui/model/parameter.h"
 
@@ -51,14 +50,6 @@ static json_t *describe_lost_node(const Model *model, const ModelNode *node)
                     : json_sprintf("%s is lost; no running guest is left there", node->name);
 }
 
-/* Only agents before 0.3.0 list dry runs, and only the title tells them apart. */
-static bool is_dry_run(const ModelNode *node, const ModelTask *task)
-{
-    if (!node->agent || feature_is_in_release(FEATURE_HIDDEN_DRY_RUNS, node->agent))
-        return false;
-    return g_str_has_prefix(task->title, "Plan");
-}
-
 /* Returns the running or recent task that explains the node's downtime as planned, or NULL. */
 static const ModelTask *find_planned_downtime_task(const Model *model, const ModelNode *node)
 {
@@ -69,8 +60,7 @@ static const ModelTask *find_planned_downtime_task(const Model *model, const Mod
         const bool recent = task->created > (double)node->boot &&
                             (isnan(task->ended) ||
                              (double)wire_now_unix_seconds() - task->ended < DOWNTIME_SECONDS);
-        if (recent && parameter_name_in_list(task->method, DOWNTIME_METHODS) &&
-            !is_dry_run(node, task))
+        if (recent && parameter_name_in_list(task->method, DOWNTIME_METHODS))
             return task;
     }
     return NULL;

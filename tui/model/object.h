@@ -40,7 +40,6 @@ typedef struct {
     float disk_read, disk_write, disk_ops, net_in, net_out;
     char *name, *reason, *tags, *pool, *addresses, *task, *ha, *copy_of, *snapshot_refusal;
     char *native; /* the guest's identifier in libvirt or LXC */
-    /* The following are unknown with agents before 0.4.0. */
     float disk_used, disk_size;
     gint64 last_backup; /* 0: none */
     char *backup_storage;
@@ -49,7 +48,7 @@ typedef struct {
     char *successor;   /* id of the guest that took its place while its node was lost */
     char *site,
         *site_state; /* see recovery/sites.h; NULL for a guest that no other site knows */
-    char *image;     /* an application's OCI image; agents before 0.5.0 send none */
+    char *image;     /* an application's OCI image, or NULL */
     /* Set by model_set_client_side_fields(), only while a view shows these fields as columns.
      */
     gint64 backup, replica,
@@ -98,7 +97,6 @@ typedef struct {
     char *trouble; /* the connection's error message */
     char *kernel, *agent, *libvirt, *qemu, *lxc, *kvm_reason, *drivers;
     char *cluster;                      /* NULL: not in a cluster */
-    char *compat;                       /* the cluster's setting; NULL: none */
     gint32 guests, running, stopped;    /* counted by the model */
     gint32 in_state[GUEST_STATE_COUNT]; /* guests; those of a silent driver count as unknown */
     double mem_promised;                /* bytes: the sum of its active guests' memory limits */
@@ -137,14 +135,14 @@ typedef struct {
 typedef struct {
     ModelObject base;
     char *severity, *object, *text, *who;
-    char *code; /* backend/wire/event_codes.h; NULL if logged before 0.4.0 */
+    char *code; /* backend/wire/event_codes.h; NULL if it was logged without one */
     double time;
 } ModelEvent;
 
 typedef struct {
     ModelObject base;
     char *severity, *object, *text;
-    char *remedy; /* as JSON text; NULL from agents before 0.4.0 */
+    char *remedy; /* as JSON text, or NULL */
     gint64 since;
 } ModelAlarm;
 

@@ -15,8 +15,7 @@
         .help = "separates this cluster's backups from others in the storage, e.g. berlin")
 
 #define CLUSTER                                                                                \
-    ROW("cluster", WIRE_TYPE_STRING, false, 1, 64, .since = "0.5.0",                           \
-        .label = "Made by cluster",                                                            \
+    ROW("cluster", WIRE_TYPE_STRING, false, 1, 64, .label = "Made by cluster",                 \
         .help = "use only the backups of the cluster with this ID" BY_DEFAULT(                 \
             "this cluster's, or else the newest"))
 
@@ -31,49 +30,48 @@
         .help = "protect the backup from deletion and pruning")
 
 #define LOCK_DAYS                                                                              \
-    ROW("lock_days", WIRE_TYPE_INTEGER, false, 0, 3650, .since = "0.4.0", .admin = true,       \
-        .unit = "days", .label = "Lock for",                                                   \
+    ROW("lock_days", WIRE_TYPE_INTEGER, false, 0, 3650, .admin = true, .unit = "days",         \
+        .label = "Lock for",                                                                   \
         .help = "on S3, lock the backups for longer than the storage does")
 
 /* Parameters that control how a guest's data is read. */
 #define FULL                                                                                   \
-    ROW("full", WIRE_TYPE_BOOLEAN, false, .since = "0.2.0",                                    \
-        .help = "read everything, not only what has changed")
+    ROW("full", WIRE_TYPE_BOOLEAN, false, .help = "read everything, not only what has changed")
 #define READING                                                                                \
-    ROW("full_days", WIRE_TYPE_INTEGER, false, 0, 3650, .since = "0.2.0",                      \
+    ROW("full_days", WIRE_TYPE_INTEGER, false, 0, 3650,                                        \
         .help = "read everything if the last full read was N days ago" BY_DEFAULT("30")),      \
-        ROW("freeze_timeout", WIRE_TYPE_INTEGER, false, 0, 3600, .since = "0.2.0",             \
+        ROW("freeze_timeout", WIRE_TYPE_INTEGER, false, 0, 3600,                               \
             .help = "seconds to wait for a VM's guest agent to freeze its file "               \
                     "systems" BY_DEFAULT("60")),                                               \
-        ROW("no_freeze", WIRE_TYPE_BOOLEAN, false, .since = "0.2.0",                           \
+        ROW("no_freeze", WIRE_TYPE_BOOLEAN, false,                                             \
             .help = "do not ask a VM's agent to freeze its file systems"),                     \
         ROW("mode", WIRE_TYPE_STRING, false, .choices = "snapshot|suspend|stop",               \
-            .since = "0.2.0", .label = "Mode",                                                 \
+            .label = "Mode",                                                                   \
             .help = "suspend pauses a running guest for its backup, stop shuts it "            \
                     "down" BY_DEFAULT("snapshot")),                                            \
-        ROW("stop_timeout", WIRE_TYPE_INTEGER, false, 0, SECONDS_MAX, .since = "0.2.0",        \
-            .unit = "s", .label = "Time to shut down",                                         \
+        ROW("stop_timeout", WIRE_TYPE_INTEGER, false, 0, SECONDS_MAX, .unit = "s",             \
+            .label = "Time to shut down",                                                      \
             .help =                                                                            \
                 "in stop mode, seconds to wait for a guest to shut down" BY_DEFAULT("600"))
 
 /* clang-format off */
-#define BANDWIDTH ROW("bandwidth", WIRE_TYPE_INTEGER, false, 0, 1048576, .since = "0.2.0", .unit = "MiB/s", .label = "Bandwidth limit", .help = "limit in MiB/s for each " \
+#define BANDWIDTH ROW("bandwidth", WIRE_TYPE_INTEGER, false, 0, 1048576, .unit = "MiB/s", .label = "Bandwidth limit", .help = "limit in MiB/s for each " \
                                                                                                                                                 "guest's data" \
                                                                                                                                                 BY_DEFAULT("none"))
-#define SCRATCH ROW("scratch", WIRE_TYPE_STRING, false, 0, 256, .since = "0.2.0", .label = "Scratch storage", .names = WIRE_NAMES_STORAGE, .help = "a directory storage for " \
+#define SCRATCH ROW("scratch", WIRE_TYPE_STRING, false, 0, 256, .label = "Scratch storage", .names = WIRE_NAMES_STORAGE, .help = "a directory storage for " \
                                                                                                                                                    "temporary data" \
                                                                                                                                                    BY_DEFAULT("one of the node's own"))
-#define TEST_TIMEOUT ROW("test_timeout", WIRE_TYPE_INTEGER, false, 0, SECONDS_MAX, .since = "0.2.0", .unit = "s", .label = "Time to boot", .help = "seconds to wait for the test " \
+#define TEST_TIMEOUT ROW("test_timeout", WIRE_TYPE_INTEGER, false, 0, SECONDS_MAX, .unit = "s", .label = "Time to boot", .help = "seconds to wait for the test " \
                                                                                                                                                    "copy to boot" \
                                                                                                                                                    BY_DEFAULT("300"))
 
-#define FORMAT(text) ROW("format", WIRE_TYPE_STRING, false, .choices = "datastore|vzdump", .since = "0.2.0", .label = "Format", .help = "" text)
+#define FORMAT(text) ROW("format", WIRE_TYPE_STRING, false, .choices = "datastore|vzdump", .label = "Format", .help = "" text)
 
 /* Parameters that a job passes on to each of its backups. */
 #define EXTRAS FORMAT("vzdump writes a whole archive into dump/ each time" \
-                      BY_DEFAULT("datastore")), ROW("exclude_disks", WIRE_TYPE_STRINGS, false, 0, 256, .since = "0.2.0", .label = "Exclude disks", .help = "disks or mount points to leave out, e.g. sdb,/srv"), ROW("exclude_paths", WIRE_TYPE_STRINGS, false, 0, 256, .since = "0.2.0", .label = "Exclude paths", .help = "patterns of a container's paths to leave out, e.g. /var/cache/*,*.tmp"), BANDWIDTH, SCRATCH, ROW("hook", WIRE_TYPE_STRING, false, 0, 128, .since = "0.2.0", .admin = true, .label = "Hook", .help = "a program in /etc/gantry/backup-hooks to run at each phase, as vzdump does"), ROW("hook_timeout", WIRE_TYPE_INTEGER, false, 0, SECONDS_MAX, .since = "0.2.0", .admin = true, .unit = "s", .label = "Hook timeout", .help = "seconds that the hook may run " \
+                      BY_DEFAULT("datastore")), ROW("exclude_disks", WIRE_TYPE_STRINGS, false, 0, 256, .label = "Exclude disks", .help = "disks or mount points to leave out, e.g. sdb,/srv"), ROW("exclude_paths", WIRE_TYPE_STRINGS, false, 0, 256, .label = "Exclude paths", .help = "patterns of a container's paths to leave out, e.g. /var/cache/*,*.tmp"), BANDWIDTH, SCRATCH, ROW("hook", WIRE_TYPE_STRING, false, 0, 128, .admin = true, .label = "Hook", .help = "a program in /etc/gantry/backup-hooks to run at each phase, as vzdump does"), ROW("hook_timeout", WIRE_TYPE_INTEGER, false, 0, SECONDS_MAX, .admin = true, .unit = "s", .label = "Hook timeout", .help = "seconds that the hook may run " \
                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                               "in each phase" \
-                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                              BY_DEFAULT("300")), ROW("test", WIRE_TYPE_BOOLEAN, false, .since = "0.2.0", .admin = true, .label = "Boot test", .help = "boot a copy of each new backup, and fail if it does not come up"), TEST_TIMEOUT, LOCK_DAYS
+                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                                              BY_DEFAULT("300")), ROW("test", WIRE_TYPE_BOOLEAN, false, .admin = true, .label = "Boot test", .help = "boot a copy of each new backup, and fail if it does not come up"), TEST_TIMEOUT, LOCK_DAYS
 /* clang-format on */
 
 static const WireParameter run_parameters[] = {
@@ -106,7 +104,7 @@ static const WireParameter run_parameters[] = {
         ROW("notes", WIRE_TYPE_STRING, false, 0, 4096, .label = "Notes", .help = "free text")
 
 #define OF_SITE                                                                                \
-    ROW("site", WIRE_TYPE_STRING, false, 1, 32, .since = "0.5.0", .admin = true, .label = "",  \
+    ROW("site", WIRE_TYPE_STRING, false, 1, 32, .admin = true, .label = "",                    \
         .help = "only the guests that this other site protects")
 
 /* Retention: which of a guest's backups are kept after a new one. */
@@ -122,8 +120,7 @@ static const WireParameter run_parameters[] = {
         KEEP("weekly", "also keep the newest backup of each of N weeks"),                      \
         KEEP("monthly", "also keep the newest backup of each of N months"),                    \
         KEEP("yearly", "also keep the newest backup of each of N years"),                      \
-        ROW("prune_deleted", WIRE_TYPE_BOOLEAN, false, .admin = true, .since = "0.4.0",        \
-            .label = "",                                                                       \
+        ROW("prune_deleted", WIRE_TYPE_BOOLEAN, false, .admin = true, .label = "",             \
             .help = "also prune the backups of deleted guests that had a saved guest's name")
 
 #define JOB_NODE SCHEDULE_NODE("run the job on this node only" BY_DEFAULT("all nodes"))
@@ -151,7 +148,7 @@ static const WireParameter list_parameters[] = {
     {"of", WIRE_TYPE_STRING, false, 1, 256, .names = WIRE_NAMES_GUEST,
      .help = "only this guest's backups: vm/100, 100 or its name"},
     STORAGE,
-    {"brief", WIRE_TYPE_BOOLEAN, .since = "0.3.0",
+    {"brief", WIRE_TYPE_BOOLEAN,
      .help = "faster for a backup server, but without its backups' guest names, jobs and boot "
              "tests"},
     END_OF_PARAMETERS};
@@ -161,7 +158,7 @@ static const WireParameter restore_parameters[] = {
     {"name", WIRE_TYPE_STRING, false, 1, 128, .label = "Name",
      .help = "the new guest's name" BY_DEFAULT("the original's, plus -restored if taken")},
     {"number", WIRE_TYPE_INTEGER, false, GUEST_NUMBER_MIN, GUEST_NUMBER_MAX, .label = "Number",
-     .help = "the new number" BY_DEFAULT("the original's if free (compat 0.1: the lowest)")},
+     .help = "the new number" BY_DEFAULT("the original's if free")},
     {"over", WIRE_TYPE_GUEST, false, .label = "Restore over",
      .help = "a stopped guest to restore into; its old disks are kept, unused",
      .loses = "the guest's settings and disks are replaced by the backup's; its present disks "
@@ -173,39 +170,38 @@ static const WireParameter restore_parameters[] = {
      .help = "restore only these disks of a VM, e.g. vda,vdb"},
     /* Hidden in forms: a checkbox cannot show a default that is neither yes nor no. */
     {"same_macs", WIRE_TYPE_BOOLEAN, false, .label = "",
-     .help = "keep the MAC addresses" BY_DEFAULT("unless a guest has one (compat 0.1: no)")},
-    {"hostname", WIRE_TYPE_STRING, false, 1, 64, .label = "", .since = "0.2.0",
+     .help = "keep the MAC addresses" BY_DEFAULT("unless a guest has one")},
+    {"hostname", WIRE_TYPE_STRING, false, 1, 64, .label = "",
      .help = "a new host name for the system in a container" BY_DEFAULT("it keeps its own")},
-    {"unprivileged", WIRE_TYPE_BOOLEAN, false, .label = "", .since = "0.2.0",
+    {"unprivileged", WIRE_TYPE_BOOLEAN, false, .label = "",
      .help =
          "yes makes a container unprivileged, no makes it privileged" BY_DEFAULT("unchanged")},
     {"unique", WIRE_TYPE_BOOLEAN, false, .label = "New MACs and UUID",
      .help = "make new MAC addresses and a new UUID; use when the original runs elsewhere"},
-    {"old_settings", WIRE_TYPE_BOOLEAN, false, .label = "Old settings too", .since = "0.3.0",
+    {"old_settings", WIRE_TYPE_BOOLEAN, false, .label = "Old settings too",
      .help = "with --over, also restore the backup's firewall rules, networks, addresses, "
-             "storages, backup selection and tags; default: the guest keeps its current ones "
-             "(compat 0.2: only its tags); "
+             "storages, backup selection and tags; default: the guest keeps its current ones; "
              "without --over, also restore its forwarded ports",
-     .default_text = "the guest keeps its current ones (compat 0.2: only its tags)"},
-    {"replace_disks", WIRE_TYPE_BOOLEAN, false, .label = "Delete old disks", .since = "0.4.0",
+     .default_text = "the guest keeps its current ones"},
+    {"replace_disks", WIRE_TYPE_BOOLEAN, false, .label = "Delete old disks",
      .loses = "the guest's present disks are deleted for good",
      .help = "with --over, delete the replaced disks once the restore has succeeded; a pool's "
              "quota then needs no room for both"},
     DROP_SNAPSHOTS("with --over, ", .loses = LOSES_AUTOMATIC_SNAPSHOTS),
     {"live", WIRE_TYPE_BOOLEAN, false, .admin = true, .label = "Start at once",
-     .since = "0.4.0", .help = "start a VM at once, and copy its disks while it runs"},
+     .help = "start a VM at once, and copy its disks while it runs"},
     {"salvage", WIRE_TYPE_BOOLEAN, false,
      .help = "restore what is left of a damaged backup, and list what is lost"},
     {"trust", WIRE_TYPE_BOOLEAN, false, .label = "Trust it",
      .help = "allow the definition to use the node's programs, files and devices"},
     BANDWIDTH,
     STORAGE,
-    {"storages", WIRE_TYPE_STRINGS, false, 0, 256, .since = "0.5.0", .admin = true, .label = "",
+    {"storages", WIRE_TYPE_STRINGS, false, 0, 256, .admin = true, .label = "",
      .help =
          "OLD=NEW for a storage, or DISK=NEW for one disk; --over keeps what the guest has"},
-    {"bridges", WIRE_TYPE_STRINGS, false, 0, 256, .since = "0.5.0", .admin = true, .label = "",
+    {"bridges", WIRE_TYPE_STRINGS, false, 0, 256, .admin = true, .label = "",
      .help = "OLD=NEW or OLD=NEW:VLAN for a bridge, or net0=NEW for one NIC; likewise"},
-    {"site_guest", WIRE_TYPE_STRING, false, 1, 64, .since = "0.5.0", .admin = true, .label = "",
+    {"site_guest", WIRE_TYPE_STRING, false, 1, 64, .admin = true, .label = "",
      .help = "for a second site: the backup must be signed and of the guest with this key, "
              "and without --trust may have only what a tenant's guest may"},
     END_OF_PARAMETERS};
@@ -245,7 +241,7 @@ static const WireParameter restore_settings_parameters[] = {
     STORAGE,
     NAMESPACE,
     CLUSTER,
-    {"disable_jobs", WIRE_TYPE_BOOLEAN, false, .since = "0.5.0", .label = "Disable jobs",
+    {"disable_jobs", WIRE_TYPE_BOOLEAN, false, .label = "Disable jobs",
      .help = "restore jobs and schedules switched off, as for a rehearsal"},
     END_OF_PARAMETERS};
 
@@ -285,12 +281,11 @@ static const WireParameter prune_parameters[] = {
     {"of", WIRE_TYPE_STRING, false, 1, 256, .names = WIRE_NAMES_GUEST,
      .help = "only this guest's backups: vm/100, 100 or its name"},
     {"preview", WIRE_TYPE_BOOLEAN, false, .help = "only show what would be deleted"},
-    {"only", WIRE_TYPE_STRINGS, false, 0, 100000, .since = "0.3.0",
-     .label = "Only these backups",
+    {"only", WIRE_TYPE_STRINGS, false, 0, 100000, .label = "Only these backups",
      .help = "delete only these backups, e.g. those that a preview listed"},
     FORMAT("vzdump prunes the archives of backups in that format" BY_DEFAULT("datastore")),
     STORAGE,
-    {"deleted", WIRE_TYPE_BOOLEAN, false, .since = "0.4.0", .label = "Deleted guests",
+    {"deleted", WIRE_TYPE_BOOLEAN, false, .label = "Deleted guests",
      .help = "with --of NAME: prune the backups of the deleted guests of that name instead, "
              "counted together"},
     END_OF_PARAMETERS};
@@ -300,12 +295,11 @@ FIELDS(backup_job_fields, FIELD("name", TEXT, "its name", "JOB"),
        FIELD("guests", STRING, "its selection in words", "GUESTS"),
        FIELD("keeps", STRING, "its retention in words", "KEEPS"),
        FIELD("storage", STRING, "its storage", "STORAGE"),
-       FIELD("destination", STRING, "its storage, or else its nodes' default", "GOES TO",
-             .since = "0.5.0"),
        FIELD("next", INTEGER, "its next run", "NEXT", AS_WHEN),
        FIELD("last", INTEGER, "its last run", "LAST", AS_WHEN),
        FIELD("state", STRING, "the last run's result", "RESULT"),
        FIELD("error", STRING, "why that failed", "ERROR"),
+       FIELD("destination", STRING, "its storage, or else its nodes' default", "GOES TO"),
        FIELD("made_up", BOOLEAN, "it failed, but its guests have been saved since"),
        FIELD("node", STRING, "its node; null: all"),
        FIELD("enabled", BOOLEAN, "it is switched on"),
@@ -334,14 +328,11 @@ FIELDS(backup_fields, FIELD("id", TEXT, "its identifier", "BACKUP"),
        FIELD("earlier_guest", BOOLEAN, "its guest is gone, and another has the name or ID"),
        FIELD("identity", STRING, "its guest's identity in the cluster that made it"),
        FIELD("uuid", STRING, "its guest's UUID, or the path of a container without one"),
-       FIELD("cluster", STRING, "the ID of the cluster that made it", .since = "0.5.0"),
-       FIELD("other_cluster", BOOLEAN, "it is another cluster's, and not adopted",
-             .since = "0.5.0"),
-       FIELD("other_node", STRING, "if so, the node that made it", .since = "0.5.0"),
-       FIELD("local_name", STRING, "if so, the guest here that has its ID and UUID",
-             .since = "0.5.0"),
-       FIELD("excluded_binds", JSON, "the bound directories that it lacks: name and source",
-             .since = "0.5.0"));
+       FIELD("cluster", STRING, "the ID of the cluster that made it"),
+       FIELD("other_cluster", BOOLEAN, "it is another cluster's, and not adopted"),
+       FIELD("other_node", STRING, "if so, the node that made it"),
+       FIELD("local_name", STRING, "if so, the guest here that has its ID and UUID"),
+       FIELD("excluded_binds", JSON, "the bound directories that it lacks: name and source"));
 
 FIELDS(backup_file_fields, FIELD("type", STRING, "the type of file", "TYPE"),
        FIELD("mode", STRING, "its permissions", "MODE"),
@@ -355,11 +346,9 @@ FIELDS(pruned_backup_fields, FIELD("id", TEXT, "its identifier", "BACKUP"),
        FIELD("name", STRING, "the guest's name", "NAME"),
        FIELD("kept", BOOLEAN, "it is not deleted", "STAYS", AS_YES),
        FIELD("why", STRING, "the reason", "WHY"),
-       FIELD("other_cluster", BOOLEAN, "it is another cluster's, and so is kept",
-             .since = "0.5.0"),
-       FIELD("cluster", STRING, "if so, that cluster's ID", .since = "0.5.0"),
-       FIELD("surplus", BOOLEAN, "it is spared, though the rules would not keep it",
-             .since = "0.5.0"));
+       FIELD("other_cluster", BOOLEAN, "it is another cluster's, and so is kept"),
+       FIELD("cluster", STRING, "if so, that cluster's ID"),
+       FIELD("surplus", BOOLEAN, "it is spared, though the rules would not keep it"));
 
 static const WireParameter audited_parameters[] = {
     {"storage", WIRE_TYPE_STRING, true, 1, 256, .help = "the storage with the backups"},
@@ -394,7 +383,7 @@ const WireMethod wire_methods_backup[] = {
     STORED_COMMAND("guest.unschedule", ADMIN,
                    PARAMETERS({"names", WIRE_TYPE_STRINGS, true, 1, 3,
                                .help = "how jobs may name the guest: web, 100, vm/100"},
-                              {"everywhere", WIRE_TYPE_BOOLEAN, false, .since = "0.4.0",
+                              {"everywhere", WIRE_TYPE_BOOLEAN, false,
                                .help = "also from copy jobs and other schedules"}),
                    "removes a guest from all backup jobs, and removes jobs that become empty",
                    "an empty object"),
@@ -442,7 +431,7 @@ const WireMethod wire_methods_backup[] = {
         "backup.test", ADMIN,
         PARAMETERS(
             BACKUP, TEST_TIMEOUT, SCRATCH, BANDWIDTH, STORAGE,
-            {"drill", WIRE_TYPE_BOOLEAN, false, .since = "0.5.0", .label = "",
+            {"drill", WIRE_TYPE_BOOLEAN, false, .label = "",
              .help = "for cluster site-test, which records and reports the result itself"}),
         "boots a copy of a backup without network, and records whether it came up"),
     CHANGE("backup.restore_settings", ADMIN, restore_settings_parameters,
@@ -454,8 +443,7 @@ const WireMethod wire_methods_backup[] = {
                    FIELD("kept", STRINGS, "those that existed already"),
                    FIELD("withheld", STRINGS, "those that may have been revoked since"),
                    FIELD("files", STRINGS, "copies of the nodes' configuration"),
-                   FIELD("other_cluster", BOOLEAN, "the backup is another cluster's",
-                         .since = "0.5.0"),
+                   FIELD("other_cluster", BOOLEAN, "the backup is another cluster's"),
                    FIELD("report", STRINGS, "the same as lines of text"))),
     {"backup.settings", ADMIN, false, false, NULL,
      "the cluster's settings, as stored in each backup", "documents, texts by path",
@@ -493,7 +481,7 @@ const WireMethod wire_methods_backup[] = {
     TASK_COMMAND(
         "backup.verify", OPERATOR,
         PARAMETERS(STORAGE,
-                   {"quick", WIRE_TYPE_BOOLEAN, false, .since = "0.5.0", .label = "Quick",
+                   {"quick", WIRE_TYPE_BOOLEAN, false, .label = "Quick",
                     .help = "only check that all data is there, as the daily audit does"}),
         "reads all backup data and lists the damaged backups"),
     {"backup.audited", ADMIN, false, false, audited_parameters,

@@ -4,9 +4,9 @@
 static const WireParameter cluster_guests_parameters[] = {
     {"node", WIRE_TYPE_STRING, false, 1, 63, .names = WIRE_NAMES_NODE,
      .help = "only this node's guests"},
-    {"search", WIRE_TYPE_STRING, false, 1, 256, .since = "0.3.0",
+    {"search", WIRE_TYPE_STRING, false, 1, 256,
      .help = "only guests with this text in their notes, description or a MAC address"},
-    {"named", WIRE_TYPE_STRINGS, false, 0, 256, .since = "0.5.0",
+    {"named", WIRE_TYPE_STRINGS, false, 0, 256,
      .help = "only guests with one of these IDs, numbers or names, in any case"},
     END_OF_PARAMETERS};
 
@@ -65,7 +65,6 @@ static const WireParameter settings_parameters[] = {
     {"move_link", WIRE_TYPE_INTEGER, false, 0, 7, .label = "Migration link",
      .help = "default cluster link for migrations and copies, used while it is up"},
     {"move_network", WIRE_TYPE_STRING, false, 0, 64, .label = "Migration network",
-     .since = "0.3.0",
      .help = "a subnet for migrations and replication, such as 10.1.0.0/24; used instead of "
              "the link while it is up"},
     {"drain_order", WIRE_TYPE_STRING, false, .choices = "as-listed|small-first|large-first",
@@ -82,17 +81,13 @@ static const WireParameter settings_parameters[] = {
      .help = "seconds (at least 5) that a node may be cut off before its high-availability "
              "guests start elsewhere; 0: use ha.lease of gantryd.yaml"},
     {"ha_boot_wait", WIRE_TYPE_INTEGER, false, 0, SECONDS_MAX, .label = "HA wait after boot",
-     .unit = "s", .since = "0.3.0",
+     .unit = "s",
      .help = "how long guests wait for a slow node after the whole cluster was off" BY_DEFAULT(
          "300")},
-    {"compat", WIRE_TYPE_STRING, false, .choices = "none|0.1|0.2|0.3",
-     .label = "Behave as release", .since = "0.3.0",
-     .help = "where releases differ, behave like this release so that its scripts keep "
-             "working" BY_DEFAULT("0.1, 0.2 or 0.3 after an upgrade from that release")},
     {"http_proxy", WIRE_TYPE_STRING, false, 0, 512, .syntax = WIRE_SYNTAX_URL,
-     .label = "HTTP proxy", .since = "0.5.0",
+     .label = "HTTP proxy",
      .help = "the proxy for downloads, webhooks, buckets and backup servers, http://HOST:PORT"},
-    {"no_proxy", WIRE_TYPE_STRING, false, 0, 2048, .label = "No proxy for", .since = "0.5.0",
+    {"no_proxy", WIRE_TYPE_STRING, false, 0, 2048, .label = "No proxy for",
      .help = "domains, addresses and subnets that are reached directly, separated by commas"},
     {"unset", WIRE_TYPE_STRINGS, false, 1, 16, .help = "settings to reset to their defaults"},
     REVISION,
@@ -128,8 +123,7 @@ FIELDS(member_fields, FIELD("name", TEXT, "its name"), FIELD("member", BOOLEAN, 
 
 FIELDS(store_report_fields, FIELD("state", TEXT, "working, or why the store is not working"),
        FIELD("revision", INTEGER, "its revision"),
-       FIELD("voting", BOOLEAN, "in a row of nodes: it counts towards the store's majority",
-             .since = "0.5.0"));
+       FIELD("voting", BOOLEAN, "in a row of nodes: it counts towards the store's majority"));
 
 FIELDS(quorum_device_status_fields, FIELD("host", TEXT, "the quorum device"),
        FIELD("voting", BOOLEAN, "it votes"));
@@ -179,10 +173,6 @@ const WireMethod wire_methods_cluster[] = {
                LISTS({"nodes", "cluster_node", cluster_node_fields})),
     READ_STORE("cluster.settings", NULL, "the cluster-wide settings", "the settings",
                RETURNS(FIELD("settings", JSON, "the effective values"),
-                       FIELD("compat_mode", STRING,
-                             "the setting compat, or 0.1-only if its 0.1 does not include 0.2"),
-                       FIELD("compat_includes_0_3", BOOLEAN,
-                             "the cluster keeps the defaults of 0.3.0", .since = "0.5.0"),
                        FIELD("set", STRINGS, "the names of those that were set explicitly"),
                        FIELD("revision", INTEGER, "for cluster.settings_set"))),
     STORED("cluster.settings_set", ADMIN, settings_parameters, "changes cluster-wide settings",

@@ -18,15 +18,14 @@
     ROW("nic", WIRE_TYPE_STRING, true, 4, 5, .page = "Network", .label = "NIC",                \
         .names = WIRE_NAMES_NIC, .help = "the NIC: net0, net1")
 #define NO_FIREWALL                                                                            \
-    ROW("no_firewall", WIRE_TYPE_BOOLEAN, false, .label = "No firewall", .since = "0.2.0",     \
+    ROW("no_firewall", WIRE_TYPE_BOOLEAN, false, .label = "No firewall",                       \
         .help = "exempt this NIC from the guest's firewall")
 #define QUEUES                                                                                 \
     ROW("queues", WIRE_TYPE_INTEGER, false, 1, 64, .label = "Queues", .when = "type=vm",       \
-        .since = "0.4.0",                                                                      \
         .help = "the queues of a virtio NIC; up to one for each vCPU is useful")
 #define HOTPLUG                                                                                \
     ROW("hotplug", WIRE_TYPE_STRING, false, .choices = "none|cpu|memory|cpu,memory",           \
-        .page = "CPU and memory", .label = "Hotplug", .when = "type=vm", .since = "0.3.0",     \
+        .page = "CPU and memory", .label = "Hotplug", .when = "type=vm",                       \
         .help = "what can be added and removed while the VM runs" BY_DEFAULT("none"))
 #define UNSET                                                                                  \
     ROW("unset", WIRE_TYPE_STRINGS, false, 1, 64, .label = "Unset",                            \
@@ -47,9 +46,8 @@ static const WireParameter create_parameters[] = {
     NUMBER,
     OSTYPE,
     {"pool", WIRE_TYPE_STRING, false, 1, 64, .label = "Pool", .names = WIRE_NAMES_POOL,
-     .since = "0.2.0", .help = "the pool for the guest" BY_DEFAULT("none")},
-    {"tags", WIRE_TYPE_STRINGS, false, 0, 64, .label = "Tags", .since = "0.4.0",
-     .help = "the guest's tags"},
+     .help = "the pool for the guest" BY_DEFAULT("none")},
+    {"tags", WIRE_TYPE_STRINGS, false, 0, 64, .label = "Tags", .help = "the guest's tags"},
     {"image", WIRE_TYPE_STRING, false, 1, 1024, .page = "Disks", .label = "Disk image",
      .when = "type=vm", .names = WIRE_NAMES_MEDIUM,
      .help = "a cloud image to copy as the first disk: STORAGE:VOLUME or a path on the node"},
@@ -57,7 +55,6 @@ static const WireParameter create_parameters[] = {
      .names = WIRE_NAMES_MEDIUM,
      .help = "the ISO for the CD drive: STORAGE:VOLUME or a path on the node"},
     {"press_key", WIRE_TYPE_BOOLEAN, false, .label = "Press the CD's key", .when = WINDOWS,
-     .since = "0.5.0",
      .help =
          "answer Windows's 'Press any key to boot from CD' at the first start, if the disks "
          "are empty"},
@@ -71,10 +68,9 @@ static const WireParameter create_parameters[] = {
      .help = "size of the first disk; default: the image's size, or 32G; 0: no disk",
      .default_text = "the image's size, or 32G"},
     {"format", WIRE_TYPE_STRING, false, .choices = "qcow2|raw", .label = "Format",
-     .since = "0.3.0",
      .help = "raw puts a container into an image file, which enforces its size in a directory"},
     {"volume", WIRE_TYPE_STRINGS, false, 0, 32, .label = "Volumes", .when = "type=ct",
-     .offers = "guest.image_volumes", .since = "0.4.0",
+     .offers = "guest.image_volumes",
      .help = "PATH:SIZE[:STORAGE], e.g. /data:20G: a volume that starts with that directory's "
              "files"},
     {"bus", WIRE_TYPE_STRING, false, .choices = "scsi|virtio|sata", .label = "Bus",
@@ -83,7 +79,7 @@ static const WireParameter create_parameters[] = {
 #include "backend/wire/methods/disk_fields.inc"
 
 #include "backend/wire/methods/guest_fields.inc"
-    {"spec", WIRE_TYPE_OBJECT, false, .secret = true, .since = "0.2.0",
+    {"spec", WIRE_TYPE_OBJECT, false, .secret = true,
      .help = "the whole guest, in the format of 'gantry guest spec', instead of the other "
              "settings"},
     END_OF_PARAMETERS};
@@ -96,7 +92,7 @@ static const WireParameter change_parameters[] = {
      .help = "apply only if the definition still has this digest of the guest's spec"},
     {"password", WIRE_TYPE_STRING, false, 1, 256, .secret = true,
      .help = "a new password for the login user, in place of the spec's"},
-    {"live", WIRE_TYPE_STRINGS, false, 0, 2, .choices = "network|disk", .since = "0.3.0",
+    {"live", WIRE_TYPE_STRINGS, false, 0, 2, .choices = "network|disk",
      .help = "fail if a running VM cannot plug or unplug such a device; network also replugs a "
              "NIC whose model, MAC address, MTU or queues change"},
     END_OF_PARAMETERS};
@@ -118,9 +114,9 @@ static const WireParameter configure_parameters[] = {
     OSTYPE,
     HOTPLUG,
     {"vcpus", WIRE_TYPE_INTEGER, false, 1, 4096, .label = "vCPUs", .when = "type=vm",
-     .since = "0.3.0", .help = "how many of its CPUs are plugged in" BY_DEFAULT("all")},
+     .help = "how many of its CPUs are plugged in" BY_DEFAULT("all")},
     {"unset_env", WIRE_TYPE_STRINGS, false, 1, 512, .page = WIRE_PAGE_APPLICATION,
-     .label = "Remove variables", .when = "type=ct", .since = "0.4.0",
+     .label = "Remove variables", .when = "type=ct",
      .help = "the names of your variables to remove; the image's values apply again"},
     {"revert", WIRE_TYPE_STRINGS, false, 1, 64, .page = "Pending", .label = "Revert",
      .help = "settings whose pending change is to be discarded"},
@@ -141,11 +137,11 @@ static const WireParameter disk_set_parameters[] = {
     {"disk", WIRE_TYPE_STRING, true, 1, 64, .page = "Disks", .label = "Disk",
      .names = WIRE_NAMES_VM_DISK, .help = "the disk, as 'gantry guest disks' lists it: sda"},
     {"bus", WIRE_TYPE_STRING, false, .choices = "scsi|virtio|sata", .label = "Bus",
-     .when = "type=vm", .since = "0.5.0",
+     .when = "type=vm",
      .help = "the bus that the disk is attached to; the VM must be off, and have its driver"},
 #include "backend/wire/methods/disk_fields.inc"
     {"aio", WIRE_TYPE_STRING, false, .choices = "threads|native|io_uring", .label = "I/O mode",
-     .when = "type=vm", .since = "0.4.0",
+     .when = "type=vm",
      .help = "QEMU's I/O mode; native needs the cache mode none or directsync"},
     UNSET,
     END_OF_PARAMETERS};
@@ -161,7 +157,6 @@ static const WireParameter tune_parameters[] = {
 static const WireParameter spec_parameters[] = {
     GUEST,
     {"snapshot", WIRE_TYPE_STRING, false, 1, 128, .names = WIRE_NAMES_SNAPSHOT,
-     .since = "0.2.0",
      .help = "the guest as it was at this snapshot" BY_DEFAULT("as it is now")},
     END_OF_PARAMETERS};
 
@@ -170,10 +165,10 @@ static const WireParameter clone_parameters[] = {
     {"name", WIRE_TYPE_STRING, true, 1, 63, .label = "Name",
      .help = "the new guest's name, which is its host name too"},
     {"snapshot", WIRE_TYPE_STRING, false, 1, 128, .label = "From snapshot",
-     .names = WIRE_NAMES_SNAPSHOT, .since = "0.2.0",
+     .names = WIRE_NAMES_SNAPSHOT,
      .help = "clone the guest as it was at this snapshot" BY_DEFAULT("as it is now")},
     {"target", WIRE_TYPE_STRING, false, 1, 63, .label = "Node", .names = WIRE_NAMES_NODE,
-     .since = "0.2.0", .help = "the node for the clone" BY_DEFAULT("the original's")},
+     .help = "the node for the clone" BY_DEFAULT("the original's")},
     {"storage", WIRE_TYPE_STRING, false, 1, 64, .label = "Storage", .names = WIRE_NAMES_STORAGE,
      .help = "the storage for the clone's disks" BY_DEFAULT("the original's")},
     {"format", WIRE_TYPE_STRING, false, .choices = "qcow2|raw", .label = "Format",
@@ -189,7 +184,7 @@ static const WireParameter clone_parameters[] = {
     {"address6", WIRE_TYPE_STRING, false, 1, 49, .label = "IPv6 address",
      .names = WIRE_NAMES_ADDRESS,
      .help = "e.g. 2001:db8::5/64, auto or dhcp" BY_DEFAULT("the same as the original")},
-    {"hostname", WIRE_TYPE_STRING, false, 1, 63, .label = "", .since = "0.2.0",
+    {"hostname", WIRE_TYPE_STRING, false, 1, 63, .label = "",
      .help = "its host name, and its name for Proxmox VE's clients" BY_DEFAULT("the name")},
     END_OF_PARAMETERS};
 
@@ -205,7 +200,7 @@ static const WireParameter update_parameters[] = {
      .help = "update although a data directory of the image has files and no volume"},
     {"force", WIRE_TYPE_BOOLEAN, false, .label = "Even if unchanged",
      .help = "replace the root even if the image's digest is unchanged"},
-    {"require_check", WIRE_TYPE_BOOLEAN, false, .label = "Undo if unhealthy", .since = "0.5.0",
+    {"require_check", WIRE_TYPE_BOOLEAN, false, .label = "Undo if unhealthy",
      .help = "return to the old root if the guest's check does not pass, instead of warning"},
     END_OF_PARAMETERS};
 
@@ -241,7 +236,7 @@ const WireMethod wire_methods_create[] = {
         "guest.identify", ADMIN,
         PARAMETERS(
             GUEST,
-            {"as", WIRE_TYPE_STRING, true, .choices = "same|new", .since = "0.5.0",
+            {"as", WIRE_TYPE_STRING, true, .choices = "same|new",
              .help =
                  "same: it keeps its number, roles and backups; new: it gets another number, "
                  "and the old guest's roles, tags, firewall rules and replicas are removed"}),
@@ -301,10 +296,10 @@ const WireMethod wire_methods_create[] = {
 #define VM .when = "type=vm"
 #define CT .when = "type=ct"
 #define SMBIOS(name)                                                                           \
-    ROW("smbios_" name, WIRE_TYPE_STRING, false, 1, 512, VM, .since = "0.2.0",                 \
+    ROW("smbios_" name, WIRE_TYPE_STRING, false, 1, 512, VM,                                   \
         .help = "the system's " name " in the SMBIOS tables; visible to viewers")
 #define SNIPPET(name, file)                                                                    \
-    ROW("snippet_" name, WIRE_TYPE_STRING, false, 1, 256, VM, .since = "0.2.0",                \
+    ROW("snippet_" name, WIRE_TYPE_STRING, false, 1, 256, VM,                                  \
         .help = "STORAGE:snippets/FILE, used as the cloud-init seed's entire " file)
 
 const WireParameter wire_spec_guest[] = {
@@ -322,17 +317,17 @@ const WireParameter wire_spec_guest[] = {
      .help = "plugged-in CPUs" BY_DEFAULT("all")},
     HOTPLUG,
     {"emulated", WIRE_TYPE_BOOLEAN, false, VM, .help = "the CPU is emulated, without KVM"},
-    {"cpu_flags", WIRE_TYPE_STRING, false, 2, 512, VM, .since = "0.2.0",
+    {"cpu_flags", WIRE_TYPE_STRING, false, 2, 512, VM,
      .help = "CPU flags to add to or remove from the CPU type: +aes -pcid"},
-    {"kvm_hidden", WIRE_TYPE_BOOLEAN, false, VM, .since = "0.2.0",
+    {"kvm_hidden", WIRE_TYPE_BOOLEAN, false, VM,
      .help = "hide the KVM signature from the guest"},
-    {"serial1", WIRE_TYPE_BOOLEAN, false, VM, .since = "0.2.0", .help = "a second serial port"},
-    {"serial2", WIRE_TYPE_BOOLEAN, false, VM, .since = "0.2.0", .help = "a third serial port"},
-    {"serial3", WIRE_TYPE_BOOLEAN, false, VM, .since = "0.2.0", .help = "a fourth serial port"},
-    {"watchdog", WIRE_TYPE_STRING, false, .choices = "i6300esb|ib700", VM, .since = "0.2.0",
+    {"serial1", WIRE_TYPE_BOOLEAN, false, VM, .help = "a second serial port"},
+    {"serial2", WIRE_TYPE_BOOLEAN, false, VM, .help = "a third serial port"},
+    {"serial3", WIRE_TYPE_BOOLEAN, false, VM, .help = "a fourth serial port"},
+    {"watchdog", WIRE_TYPE_STRING, false, .choices = "i6300esb|ib700", VM,
      .help = "the model of its watchdog"},
     {"watchdog_action", WIRE_TYPE_STRING, false,
-     .choices = "reset|shutdown|poweroff|pause|none", VM, .since = "0.2.0",
+     .choices = "reset|shutdown|poweroff|pause|none", VM,
      .help = "the action when the watchdog expires" BY_DEFAULT("reset")},
     SMBIOS("manufacturer"),
     SMBIOS("product"),
@@ -340,26 +335,26 @@ const WireParameter wire_spec_guest[] = {
     SMBIOS("serial"),
     SMBIOS("sku"),
     SMBIOS("family"),
-    {"vga_memory", WIRE_TYPE_INTEGER, false, 4, 512, VM, .unit = "MiB", .since = "0.2.0",
+    {"vga_memory", WIRE_TYPE_INTEGER, false, 4, 512, VM, .unit = "MiB",
      .help = "video memory, rounded up to a power of two" BY_DEFAULT("16")},
-    {"clipboard", WIRE_TYPE_BOOLEAN, false, VM, .since = "0.3.0",
+    {"clipboard", WIRE_TYPE_BOOLEAN, false, VM,
      .help = "share the clipboard over VNC; the guest needs spice-vdagent"},
-    {"audio", WIRE_TYPE_STRING, false, .choices = "ich9|ich6|ac97", VM, .since = "0.2.0",
+    {"audio", WIRE_TYPE_STRING, false, .choices = "ich9|ich6|ac97", VM,
      .help = "the sound card's model; it has no audio backend"},
-    {"hv_vendor", WIRE_TYPE_STRING, false, 1, 12, VM, .since = "0.2.0",
+    {"hv_vendor", WIRE_TYPE_STRING, false, 1, 12, VM,
      .help = "the vendor ID that the Hyper-V interface reports"},
-    {"iommu", WIRE_TYPE_STRING, false, .choices = "intel|virtio", VM, .since = "0.2.0",
+    {"iommu", WIRE_TYPE_STRING, false, .choices = "intel|virtio", VM,
      .help = "the model of the virtual IOMMU; needs the q35 chipset"},
-    {"config_drive", WIRE_TYPE_BOOLEAN, false, VM, .since = "0.2.0",
+    {"config_drive", WIRE_TYPE_BOOLEAN, false, VM,
      .help =
          "use OpenStack's config drive format for the cloud-init seed" BY_DEFAULT("NoCloud")},
-    {"smbios_uuid", WIRE_TYPE_STRING, false, 36, 36, VM, .since = "0.2.0",
+    {"smbios_uuid", WIRE_TYPE_STRING, false, 36, 36, VM,
      .help = "the UUID that the guest OS sees" BY_DEFAULT("uuid")},
-    {"args", WIRE_TYPE_STRING, false, 1, 16384, VM, .secret = true, .since = "0.2.0",
+    {"args", WIRE_TYPE_STRING, false, 1, 16384, VM, .secret = true,
      .help = "extra QEMU arguments, quoted as in a shell"},
-    {"lxc", WIRE_TYPE_STRING, false, 1, 32768, CT, .secret = true, .since = "0.2.0",
+    {"lxc", WIRE_TYPE_STRING, false, 1, 32768, CT, .secret = true,
      .help = "extra LXC configuration lines, e.g. 'lxc.cap.drop = mknod'; appended last"},
-    {"hookscript", WIRE_TYPE_STRING, false, 1, 256, .since = "0.2.0",
+    {"hookscript", WIRE_TYPE_STRING, false, 1, 256,
      .help = "STORAGE:snippets/FILE, which root runs before and after each start and stop"},
     SNIPPET("user", "user-data"),
     SNIPPET("vendor", "vendor-data"),
@@ -375,9 +370,9 @@ const WireParameter wire_spec_guest[] = {
      .help = "if this is the VM's UUID, cloud-init keeps the machine ID and SSH host keys"},
     {"hostname", WIRE_TYPE_STRING, false, 1, 64, CT, .help = "default: the guest's name",
      .default_text = "the guest's name"},
-    {"timezone", WIRE_TYPE_STRING, false, 1, 64, CT, .since = "0.2.0",
+    {"timezone", WIRE_TYPE_STRING, false, 1, 64, CT,
      .help = "Europe/Berlin, or host for the node's" BY_DEFAULT("the template's")},
-    {"mount_types", WIRE_TYPE_STRING, false, 1, 256, CT, .since = "0.2.0",
+    {"mount_types", WIRE_TYPE_STRING, false, 1, 256, CT,
      .help = "extra file system types that AppArmor lets the container mount: nfs cifs"},
     {"unprivileged", WIRE_TYPE_BOOLEAN, false, CT, .initial = "true",
      .help = "set when the container is created"},
@@ -402,18 +397,18 @@ const WireParameter wire_spec_guest[] = {
     {"shared_memory", WIRE_TYPE_BOOLEAN, false, VM,
      .help = "the VM uses shared memory, which virtiofs needs"},
     {"osinfo", WIRE_TYPE_STRING, false, VM, .help = "libosinfo's identifier of the system"},
-    {"distribution", WIRE_TYPE_STRING, false, CT, .since = "0.2.0",
+    {"distribution", WIRE_TYPE_STRING, false, CT,
      .help = "ID and ID_LIKE of its template's os-release: ubuntu debian"},
-    {"node_nameserver", WIRE_TYPE_STRING, false, CT, .since = "0.2.0",
+    {"node_nameserver", WIRE_TYPE_STRING, false, CT,
      .help =
          "the nameserver inherited from the node because the Proxmox configuration set none"},
-    {"oci_image", WIRE_TYPE_STRING, false, CT, .label = "Image", .since = "0.4.0",
+    {"oci_image", WIRE_TYPE_STRING, false, CT, .label = "Image",
      .help = "the OCI image that the root was made from"},
-    {"oci_digest", WIRE_TYPE_STRING, false, CT, .label = "Digest", .since = "0.4.0",
+    {"oci_digest", WIRE_TYPE_STRING, false, CT, .label = "Digest",
      .help = "that image's digest"},
-    {"oci_config", WIRE_TYPE_STRING, false, CT, .secret = true, .since = "0.4.0",
+    {"oci_config", WIRE_TYPE_STRING, false, CT, .secret = true,
      .help = "that image's defaults for the application, as JSON"},
-    {"copy_of", WIRE_TYPE_STRINGS, false, CT, .since = "0.5.0",
+    {"copy_of", WIRE_TYPE_STRINGS, false, CT,
      .help = "fingerprints of the originals whose bound VOLUME it got; see share_data"},
     {"unknown", WIRE_TYPE_STRINGS, false, CT,
      .help = "configuration lines that match no field, as 'key = value'"},
@@ -421,9 +416,9 @@ const WireParameter wire_spec_guest[] = {
 
 #define BYTES_LIMIT(name, text)                                                                \
     ROW(name, WIRE_TYPE_BYTES, false, 1024, TIB, VM, .syntax = WIRE_SYNTAX_RATE_BYTES,         \
-        .since = "0.2.0", .help = (text))
+        .help = (text))
 #define IOPS_LIMIT(name, text)                                                                 \
-    ROW(name, WIRE_TYPE_INTEGER, false, 1, G_MAXINT32, VM, .since = "0.2.0", .help = (text))
+    ROW(name, WIRE_TYPE_INTEGER, false, 1, G_MAXINT32, VM, .help = (text))
 
 const WireParameter wire_spec_disk[] = {
     {"name", WIRE_TYPE_STRING, false, 1, 1024,
@@ -449,7 +444,7 @@ const WireParameter wire_spec_disk[] = {
     {"aio", WIRE_TYPE_STRING, false, .choices = "threads|native|io_uring", VM,
      .help = "QEMU's asynchronous I/O mode"},
     {"serial", WIRE_TYPE_STRING, false, 1, 36, VM, .help = "its serial number"},
-    {"wwn", WIRE_TYPE_STRING, false, 16, 18, VM, .since = "0.2.0",
+    {"wwn", WIRE_TYPE_STRING, false, 16, 18, VM,
      .help = "its world wide name, of 16 hexadecimal digits; scsi and ide only"},
     BYTES_LIMIT("total_bps", "the limit for bytes read and written per second"),
     BYTES_LIMIT("read_bps_burst", "the burst limit, above --read-bps"),
@@ -462,7 +457,7 @@ const WireParameter wire_spec_disk[] = {
     {"mapping", WIRE_TYPE_STRING, false, 1, 32, .help = "the mapping that names such a volume"},
     {"no_backup", WIRE_TYPE_BOOLEAN, false, .label = "Not backed up",
      .help = "exclude the disk from backups"},
-    {"no_replicate", WIRE_TYPE_BOOLEAN, false, .label = "Not replicated", .since = "0.3.0",
+    {"no_replicate", WIRE_TYPE_BOOLEAN, false, .label = "Not replicated",
      .help = "exclude the disk from replication"},
     {"shareable", WIRE_TYPE_BOOLEAN, false, VM,
      .help = "shared with other VMs; read-only field"},
@@ -472,7 +467,7 @@ const WireParameter wire_spec_nic[] = {
     {"index", WIRE_TYPE_INTEGER, false, 0, 31, .help = "1 for net1; there may be gaps"},
 #include "backend/wire/methods/card_fields.inc"
     NO_FIREWALL,
-    {"trunks", WIRE_TYPE_STRING, false, 1, 1024, .since = "0.2.0",
+    {"trunks", WIRE_TYPE_STRING, false, 1, 1024,
      .help = "the VLANs that pass through tagged: 10,20-30"},
     {"queues", WIRE_TYPE_INTEGER, false, 1, 64, VM,
      .help = "the number of queues of a virtio NIC"},
@@ -496,18 +491,18 @@ const WireParameter wire_spec_device[] = {
      .help = "a directory's virtiofs tag, or a device's path in the container"},
     {"readonly", WIRE_TYPE_BOOLEAN, false,
      .help = "the guest cannot write to the directory or the device file"},
-    {"mode", WIRE_TYPE_STRING, false, 3, 4, CT, .since = "0.2.0",
+    {"mode", WIRE_TYPE_STRING, false, 3, 4, CT,
      .help = "the device file's permissions, e.g. 0660" BY_DEFAULT("use the node's own file")},
-    {"uid", WIRE_TYPE_INTEGER, false, 0, G_MAXINT32, CT, .since = "0.2.0",
+    {"uid", WIRE_TYPE_INTEGER, false, 0, G_MAXINT32, CT,
      .help = "with mode: its owner in the container"},
-    {"gid", WIRE_TYPE_INTEGER, false, 0, G_MAXINT32, CT, .since = "0.2.0",
+    {"gid", WIRE_TYPE_INTEGER, false, 0, G_MAXINT32, CT,
      .help = "with mode: its group in the container"},
     {"optional", WIRE_TYPE_BOOLEAN, false,
      .help = "start the VM even if the USB device is missing"},
     {"no_rom", WIRE_TYPE_BOOLEAN, false, VM, .help = "the PCI device's ROM is hidden"},
-    {"rom", WIRE_TYPE_STRING, false, 1, 1024, VM, .since = "0.2.0",
+    {"rom", WIRE_TYPE_STRING, false, 1, 1024, VM,
      .help = "a file on the node that replaces the PCI device's ROM"},
-    {"primary", WIRE_TYPE_BOOLEAN, false, VM, .since = "0.2.0",
+    {"primary", WIRE_TYPE_BOOLEAN, false, VM,
      .help = "SeaBIOS may use the PCI device as its VGA card"},
     {"id", WIRE_TYPE_STRING, false,
      .help = "vendor:product, or a device file's numbers; read-only"},

@@ -17,11 +17,11 @@
         ROW("readonly", WIRE_TYPE_BOOLEAN, false, .label = "Read-only",                        \
             .help = "the guest cannot write to the disk, directory or file"),                  \
         ROW("recursive", WIRE_TYPE_BOOLEAN, false, .label = "Mounts below it",                 \
-            .when = "type=ct", .since = "0.5.0",                                               \
+            .when = "type=ct",                                                                 \
             .help = "also bind the mounts below a directory, as for every unprivileged "       \
                     "container"),                                                              \
         ROW("gid", WIRE_TYPE_INTEGER, false, 0, G_MAXINT32, .label = "Group ID",               \
-            .when = "type=ct", .since = "0.5.0",                                               \
+            .when = "type=ct",                                                                 \
             .help = "the group in the container that may use a device file"),                  \
         ROW("optional", WIRE_TYPE_BOOLEAN, false, .label = "Optional", .when = "type=vm",      \
             .help = "start the VM even if the USB device is missing")

@@ -27,12 +27,11 @@ static const WireParameter add_parameters[] = {
     {"size", WIRE_TYPE_BYTES, true, MIB, 64 * TIB, .syntax = WIRE_SYNTAX_DISK_GIB,
      .label = "Size", .help = "e.g. 20G; not every storage enforces the size for a container"},
     {"storage", WIRE_TYPE_STRING, false, 1, 64, .label = "Storage", .names = WIRE_NAMES_STORAGE,
-     .help = "its storage" BY_DEFAULT("the first disk's (compat 0.1: the default storage)")},
+     .help = "its storage" BY_DEFAULT("the first disk's")},
     FORMAT,
     BUS,
     PATH,
     {"copy", WIRE_TYPE_BOOLEAN, false, .label = "Copy its files", .when = "type=ct",
-     .since = "0.4.0",
      .help = "copy the mount point's files into the disk; the container must be shut down"},
     LABEL,
     END_OF_PARAMETERS};
@@ -85,7 +84,7 @@ FIELDS(guest_disk_fields, FIELD("disk", STRING, "its name", "DISK"),
        FIELD("size", INTEGER, "its size", "SIZE", AS_BYTES),
        FIELD("format", STRING, "its format", "FORMAT"), FIELD("bus", STRING, "its bus", "BUS"),
        FIELD("where", STRING, "its volume or path", "WHERE"),
-       FIELD("used", INTEGER, "the space that it occupies", "USED", AS_BYTES, .since = "0.3.0"),
+       FIELD("used", INTEGER, "the space that it occupies", "USED", AS_BYTES),
        FIELD("note", STRING, "a setting that has no effect on it", "NOTE"));
 
 const WireMethod wire_methods_disk[] = {

@@ -98,9 +98,8 @@ static const WireParameter import_parameters[] = {
      .help = "the text of cluster.fw, host.fw or VMID.fw"},
     {"partial", WIRE_TYPE_BOOLEAN, false,
      .help = "skip what cannot be imported, with a warning, instead of rejecting the file"},
-    {"check", WIRE_TYPE_BOOLEAN, false, .since = "0.3.0",
-     .help = "only validate the file, and change nothing"},
-    {"cluster_text", WIRE_TYPE_STRING, false, 0, TEXT_MAX, .since = "0.3.0",
+    {"check", WIRE_TYPE_BOOLEAN, false, .help = "only validate the file, and change nothing"},
+    {"cluster_text", WIRE_TYPE_STRING, false, 0, TEXT_MAX,
      .help = "with check: the cluster.fw that will be imported first"},
     CHANGE_END};
 

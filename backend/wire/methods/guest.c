@@ -19,7 +19,7 @@ static const WireParameter define_parameters[] = {
     END_OF_PARAMETERS};
 
 #define IF_RUNNING                                                                             \
-    ROW("if_running", WIRE_TYPE_BOOLEAN, false, .since = "0.2.0",                              \
+    ROW("if_running", WIRE_TYPE_BOOLEAN, false,                                                \
         .help = "also succeed if the guest is already off")
 
 static const WireParameter shutdown_parameters[] = {
@@ -35,10 +35,10 @@ static const WireParameter reboot_parameters[] = {
     GUEST,
     {"timeout", WIRE_TYPE_INTEGER, false, 1, SECONDS_MAX,
      .help = "seconds to wait for the guest" BY_DEFAULT("180")},
-    {"apply", WIRE_TYPE_BOOLEAN, false, .label = "", .since = "0.3.0",
+    {"apply", WIRE_TYPE_BOOLEAN, false, .label = "",
      .help = "shut down and start the guest if any change is pending" BY_DEFAULT(
          "only if its network or login settings are")},
-    {"pause", WIRE_TYPE_BOOLEAN, false, .admin = true, .label = "", .since = "0.5.0",
+    {"pause", WIRE_TYPE_BOOLEAN, false, .admin = true, .label = "",
      .help = "pause a VM once its system has shut down, so that a last backup is incremental"},
     END_OF_PARAMETERS};
 
@@ -51,7 +51,7 @@ static const WireParameter autostart_parameters[] = {
              "lowest first"},
     {"delay", WIRE_TYPE_INTEGER, false, 0, SECONDS_MAX, .label = "Delay", .unit = "s",
      .help = "seconds to wait before starting the next guest"},
-    {"without_quorum", WIRE_TYPE_BOOLEAN, false, .label = "", .since = "0.4.0",
+    {"without_quorum", WIRE_TYPE_BOOLEAN, false, .label = "",
      .help = "start a guest with local disks before its node has quorum, though it may have "
              "been restored elsewhere; for a router that the cluster needs"},
     END_OF_PARAMETERS};
@@ -68,9 +68,9 @@ static const WireParameter delete_parameters[] = {
      .help =
          "with --all-disks: also keep a VM's disks that do not have its number in their name"},
     {"unused", WIRE_TYPE_BOOLEAN, false, .help = "delete its unused volumes, on any node"},
-    {"unschedule", WIRE_TYPE_BOOLEAN, false, .since = "0.4.0",
+    {"unschedule", WIRE_TYPE_BOOLEAN, false,
      .help = "remove it from jobs and schedules, and remove those that have no other guest"},
-    {"purge", WIRE_TYPE_BOOLEAN, false, .since = "0.4.0", .label = "",
+    {"purge", WIRE_TYPE_BOOLEAN, false, .label = "",
      .help = "the same only for backup jobs that have its number, as in Proxmox VE"},
     END_OF_PARAMETERS};
 
@@ -105,10 +105,10 @@ static const WireParameter rollback_parameters[] = {
     {"start", WIRE_TYPE_BOOLEAN, false, .label = "Start afterwards",
      .help = "start the guest afterwards, even if it is stopped now"},
     {"discard_newer", WIRE_TYPE_BOOLEAN, false, .label = "Delete newer ZFS snapshots",
-     .help = "on ZFS, delete the newer snapshots that block the rollback", .since = "0.2.0"},
-    {"old_settings", WIRE_TYPE_BOOLEAN, false, .label = "Old settings too", .since = "0.3.0",
+     .help = "on ZFS, delete the newer snapshots that block the rollback"},
+    {"old_settings", WIRE_TYPE_BOOLEAN, false, .label = "Old settings too",
      .help = "also restore the snapshot's networks and backup selection" BY_DEFAULT(
-         "the guest keeps its current ones (compat 0.2: yes)")},
+         "the guest keeps its current ones")},
     END_OF_PARAMETERS};
 
 static const WireParameter set_parameters[] = {
@@ -121,10 +121,10 @@ static const WireParameter set_parameters[] = {
      .help = "a one-line description; or description=TEXT"},
     {"pool", WIRE_TYPE_STRING, false, 0, 64, .names = WIRE_NAMES_POOL,
      .help = "the guest's pool; empty for none"},
-    {"protection", WIRE_TYPE_BOOLEAN, false, .label = "Protection", .since = "0.2.0",
+    {"protection", WIRE_TYPE_BOOLEAN, false, .label = "Protection",
      .help = "refuse to delete the guest or its disks; only an admin may switch it off"},
     REVISION,
-    {"part_of", WIRE_TYPE_STRING, false, 1, 64, .since = "0.5.0",
+    {"part_of", WIRE_TYPE_STRING, false, 1, 64,
      .help = "a recent task of yours on the guest: its history shows both as one change"},
     END_OF_PARAMETERS};
 
@@ -186,13 +186,12 @@ FIELDS(snapshot_fields, FIELD("name", STRING, "its name", "SNAPSHOT"),
        FIELD("parent", STRING, "the snapshot before it", "AFTER"),
        FIELD("current", BOOLEAN, "the guest is based on it", "CURRENT"),
        FIELD("description", STRING, "the user's note", "NOTE"),
-       FIELD("job", STRING, "the job that took it", "JOB", .since = "0.4.0"),
-       FIELD("protected", BOOLEAN, "it cannot be deleted", "PROTECTED", AS_YES,
-             .since = "0.4.0"),
-       FIELD("admin_only", BOOLEAN, "only an admin lifts its protection", .since = "0.5.0"),
+       FIELD("admin_only", BOOLEAN, "only an admin lifts its protection"),
        FIELD("expendable", BOOLEAN, "a migration may delete it"),
        FIELD("possibly_damaged", BOOLEAN, "discards may have destroyed some of its data",
-             "POSSIBLY-DAMAGED", AS_YES));
+             "POSSIBLY-DAMAGED", AS_YES),
+       FIELD("job", STRING, "the job that took it", "JOB"),
+       FIELD("protected", BOOLEAN, "it cannot be deleted", "PROTECTED", AS_YES));
 
 const WireMethod wire_methods_guest[] = {
     READ("guest.list", guest_list_parameters, "all guests", "guests",

@@ -2,16 +2,9 @@
 #include "backend/wire/methods/table.h"
 
 #define WORDS                                                                                  \
-    {"comment",                                                                                \
-     WIRE_TYPE_STRING,                                                                         \
-     false,                                                                                    \
-     0,                                                                                        \
-     4096,                                                                                     \
-     .since = "0.2.0",                                                                         \
-     .help = "a free-text comment"},                                                           \
+    {"comment", WIRE_TYPE_STRING, false, 0, 4096, .help = "a free-text comment"},              \
     {                                                                                          \
         "stated", WIRE_TYPE_STRINGS, false, 0, 8,                                              \
-            .since = "0.2.0",                                                                  \
             .help = "for Proxmox's API: the settings to report even when they have their "     \
                     "default value"                                                            \
     }
@@ -68,8 +61,8 @@ static const WireParameter place_new_parameters[] = {
     {"image", WIRE_TYPE_STRING, false, 1, 1024, .help = "the disk image that it is made from"},
     {"iso", WIRE_TYPE_STRING, false, 1, 1024, .help = "the ISO image for its CD drive"},
     {"template", WIRE_TYPE_STRING, false, 1, 1024, .help = "the template that it is made from"},
-    {"vlan", WIRE_TYPE_INTEGER, false, 1, 4094, .since = "0.4.0", .help = "its NIC's VLAN tag"},
-    {"here", WIRE_TYPE_BOOLEAN, false, .since = "0.4.0",
+    {"vlan", WIRE_TYPE_INTEGER, false, 1, 4094, .help = "its NIC's VLAN tag"},
+    {"here", WIRE_TYPE_BOOLEAN, false,
      .help = "choose no node, and return this node's obstacles for its NIC"},
     END_OF_PARAMETERS};
 
@@ -143,7 +136,7 @@ static const WireParameter rule_set_parameters[] = {
             .help = "leave running containers alone, since a migration restarts them"),        \
         ROW("except", WIRE_TYPE_STRINGS, false, 0, 4096, .names = WIRE_NAMES_GUEST,            \
             .help = "guests that stay where they are"),                                        \
-        ROW("above", WIRE_TYPE_INTEGER, false, 1, 100, .since = "0.5.0", .unit = "%",          \
+        ROW("above", WIRE_TYPE_INTEGER, false, 1, 100, .unit = "%",                            \
             .help = "only relieve nodes whose load is above this, for CPU on average over 15 " \
                     "minutes" BY_DEFAULT("even out any load"))
 
@@ -201,8 +194,8 @@ const WireMethod wire_methods_ha[] = {
                   "but cannot), restarts and reason"),
             FIELD("nodes", JSON, "for a balance: their load in percent before and after"),
             FIELD("even", JSON, "for a balance: whether the result is within the tolerance"),
-            FIELD("note", STRING, "with above: why nothing moves, or a node stays overloaded",
-                  .since = "0.5.0"))),
+            FIELD("note", STRING,
+                  "with above: why nothing moves, or a node stays overloaded"))),
     {"node.load", PEER, false, false, NULL,
      "the CPU load of this node's running guests in the last 15 minutes",
      "guests, each with id, and least and most in thousandths of a CPU"},
@@ -297,15 +290,14 @@ const WireMethod wire_methods_ha[] = {
      "waits until this node has acted on a change of a guest or user", "an empty object",
      .documents = true},
     {"node.unsaved", ADMIN, false, false,
-     PARAMETERS({"definition", WIRE_TYPE_STRING, false, 1, 63, .since = "0.5.0",
+     PARAMETERS({"definition", WIRE_TYPE_STRING, false, 1, 63,
                  .help = "only the one with this name, without a heading"}),
      "definitions that the node set aside, as their guests moved before they were stored",
      "the definitions",
      RETURNS(FIELD("definitions", STRINGS, "the names of all of them"),
              FIELD("text", TEXT, "each definition, below its name"))},
     CHANGE("node.dismiss", ADMIN,
-           PARAMETERS({"definition", WIRE_TYPE_STRING, true, 1, 63, .since = "0.5.0",
-                       .label = "Definition",
+           PARAMETERS({"definition", WIRE_TYPE_STRING, true, 1, 63, .label = "Definition",
                        .help = "its name, as in the problem: ct-101-5f0e22c1"}),
            "deletes a definition that the node set aside, and ends its problem",
            "an empty object", .loses = "the guest's unsaved settings are deleted for good"),

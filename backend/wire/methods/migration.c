@@ -20,13 +20,13 @@
 
 static const WireParameter migrate_parameters[] = {
     MIGRATE_PARAMETERS,
-    {"shared_disks", WIRE_TYPE_BOOLEAN, false, .since = "0.3.0",
+    {"shared_disks", WIRE_TYPE_BOOLEAN, false,
      .help = "with --storage, also move the disks on shared storage there" BY_DEFAULT(
          "with --with-disks, if the guest has no others and is not under high availability")},
-    {"downtime", WIRE_TYPE_INTEGER, false, 1, 2000000, .since = "0.3.0",
+    {"downtime", WIRE_TYPE_INTEGER, false, 1, 2000000,
      .help = "the longest pause, in milliseconds, that a VM may get if it is too busy for "
              "the usual 300" BY_DEFAULT("5000")},
-    {"streams", WIRE_TYPE_INTEGER, false, 1, 16, .since = "0.3.0",
+    {"streams", WIRE_TYPE_INTEGER, false, 1, 16,
      .help = "parallel connections for a VM's memory" BY_DEFAULT("1")},
     END_OF_PARAMETERS};
 
@@ -45,7 +45,6 @@ static const WireParameter send_parameters[] = {
     ROW("parallel", WIRE_TYPE_INTEGER, false, 1, 8,                                            \
         .help = "how many guests migrate at once" BY_DEFAULT("the cluster setting")),          \
         ROW("order", WIRE_TYPE_STRING, false, .choices = "as-listed|small-first|large-first",  \
-            .since = "0.2.0",                                                                  \
             .help = "which guests migrate first, by the size of memory and disks to "          \
                     "copy" BY_DEFAULT("the cluster setting")),                                 \
         ROW("with_disks", WIRE_TYPE_BOOLEAN, false,                                            \
@@ -68,14 +67,14 @@ static const WireParameter drain_parameters[] = {
     {"places", WIRE_TYPE_STRINGS, false, 1, 4096,
      .help =
          "targets for specific guests, e.g. vm/100=node2; the cluster chooses for the others"},
-    {"guests", WIRE_TYPE_STRINGS, false, 1, 65536, .since = "0.2.0",
+    {"guests", WIRE_TYPE_STRINGS, false, 1, 65536,
      .help = "the guests to migrate, by name, number or ID" BY_DEFAULT("all")},
     DRAIN_PARAMETERS,
     END_OF_PARAMETERS};
 
 static const WireParameter undrain_parameters[] = {
     DRAIN_PARAMETERS,
-    {"stay", WIRE_TYPE_BOOLEAN, false, .since = "0.5.0",
+    {"stay", WIRE_TYPE_BOOLEAN, false,
      .help = "only end maintenance; the guests stay where they are for good"},
     END_OF_PARAMETERS};
 
@@ -92,14 +91,14 @@ static const WireParameter recover_parameters[] = {
      .help = "the node that was lost"},
     {"confirm", WIRE_TYPE_STRING, false, 1, 63,
      .help = "the node's name again, to confirm that the machine is off"},
-    {"plan", WIRE_TYPE_BOOLEAN, false, .since = "0.3.0",
+    {"plan", WIRE_TYPE_BOOLEAN, false,
      .help = "only report how each guest can be recovered, and how much data it loses"},
-    {"guests", WIRE_TYPE_STRINGS, false, 1, 65536, .names = WIRE_NAMES_GUEST, .since = "0.3.0",
+    {"guests", WIRE_TYPE_STRINGS, false, 1, 65536, .names = WIRE_NAMES_GUEST,
      .help = "the guests to recover" BY_DEFAULT("all")},
-    {"restore", WIRE_TYPE_BOOLEAN, false, .since = "0.3.0",
+    {"restore", WIRE_TYPE_BOOLEAN, false,
      .help = "restore guests without a shared disk or replica from their newest backups, as "
              "NAME-restored"},
-    {"replace", WIRE_TYPE_BOOLEAN, false, .since = "0.4.0",
+    {"replace", WIRE_TYPE_BOOLEAN, false,
      .help = "with --restore: the restored guest takes the original's name, number, jobs and "
              "rules; the original keeps its volumes, as NAME-original"},
     {"partial", WIRE_TYPE_STRING, false, .choices = "skip|use", .label = "Partial backups",
@@ -139,8 +138,7 @@ const WireMethod wire_methods_move[] = {
         "migrates all guests of the node to other cluster members",
         RETURNS(FIELD("blocked", INTEGER, "in a plan: the number of guests with an obstacle"),
                 FIELD("nodes", JSON, "in a plan of cluster.balance: as in cluster.moves"),
-                FIELD("even", BOOLEAN, "the same"),
-                FIELD("note", STRING, "the same", .since = "0.5.0")),
+                FIELD("even", BOOLEAN, "the same"), FIELD("note", STRING, "the same")),
         LISTS({"guests", "drained_guest", drained_guest_fields})),
     TASK_ROW("node.undrain", OPERATOR, undrain_parameters,
              "ends maintenance, and brings back the guests that the drain migrated away"),

@@ -8,7 +8,7 @@ static const WireParameter history_parameters[] = {
      .help = "only points after this time, in seconds since 1970"},
     {"step", WIRE_TYPE_INTEGER, false, 1, 86400,
      .help = "the minimum interval between points, in seconds"},
-    {"former", WIRE_TYPE_BOOLEAN, false, .since = "0.3.0",
+    {"former", WIRE_TYPE_BOOLEAN, false,
      .help = "the guest, given by its id, has migrated away: report its time on this node"},
     END_OF_PARAMETERS};
 

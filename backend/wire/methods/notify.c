@@ -19,7 +19,6 @@ static const WireParameter add_parameters[] = {
      .label = "Format",
      .help = "the webhook's payload format" BY_DEFAULT("detected from its URL, else json")},
     {"heartbeat", WIRE_TYPE_INTEGER, false, 5, 86400, .label = "Heartbeat", .unit = "s",
-     .since = "0.4.0",
      .help = "send no messages, but fetch the URL from this node at this interval, so that a "
              "monitor notices when the node dies"},
     END_OF_PARAMETERS};
@@ -28,7 +27,7 @@ static const WireParameter send_parameters[] = {
     NAME(false, "only this recipient" BY_DEFAULT("all")),
     {"subject", WIRE_TYPE_STRING, true, 1, 4096, .help = "the subject line"},
     {"text", WIRE_TYPE_STRING, false, 0, 65536, .help = "the message"},
-    {"mailto", WIRE_TYPE_STRINGS, false, 1, 32, .since = "0.3.0",
+    {"mailto", WIRE_TYPE_STRINGS, false, 1, 32,
      .help = "mail addresses, in place of the cluster's recipients"},
     TO,
     END_OF_PARAMETERS};

@@ -35,8 +35,7 @@ static const WireParameter encrypt_parameters[] = {
         .help = (text), __VA_ARGS__)
 #define COPYING(needed)                                                                        \
     ROW("from", WIRE_TYPE_STRING, (needed), 1, 64, .label = "From",                            \
-        .names = WIRE_NAMES_STORAGE, .since = "0.2.0",                                         \
-        .help = "the storage that has the backups"),                                           \
+        .names = WIRE_NAMES_STORAGE, .help = "the storage that has the backups"),              \
         ROW("to", WIRE_TYPE_STRING, (needed), 1, 64, .label = "To",                            \
             .names = WIRE_NAMES_STORAGE, .help = "the storage that gets the copies"),          \
         ROW("guests", WIRE_TYPE_STRINGS, false, 0, 1000, .label = "Only these guests",         \
@@ -94,7 +93,7 @@ const WireMethod wire_methods_offsite[] = {
            "fingerprint, and file, the text of the key file", .documents = true),
     STORED_COMMAND("backup.key_remove", ADMIN,
                    PARAMETERS(KNOWN_KEY,
-                              {"preview", WIRE_TYPE_BOOLEAN, .since = "0.5.0",
+                              {"preview", WIRE_TYPE_BOOLEAN,
                                .help = "only warn of the backups that need it"},
                               {"confirm", WIRE_TYPE_STRING, false, 1, 95,
                                .help = "the key's name, if backups may need it"}),
@@ -106,8 +105,8 @@ const WireMethod wire_methods_offsite[] = {
                    "chooses the key that encrypts a storage's new backups", "an empty object"),
     TASK_COMMAND("backup.copy", ADMIN,
                  PARAMETERS(COPYING(true), RETENTION,
-                            {"site", WIRE_TYPE_STRING, false, 1, 32, .since = "0.5.0",
-                             .label = "", .help = "only the backups of this other site"}),
+                            {"site", WIRE_TYPE_STRING, false, 1, 32, .label = "",
+                             .help = "only the backups of this other site"}),
                  "copies missing backups to another storage; only missing chunks are sent"),
     READ_STORE("backup.copies", NULL, "the scheduled jobs that copy backups", "jobs",
                LISTS({"jobs", "copy", copy_fields})),

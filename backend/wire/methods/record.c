@@ -7,7 +7,7 @@ FIELDS(audit_fields, FIELD("time", NUMBER, "when the call was made", "TIME", AS_
        FIELD("object", STRING, "what it acted on", "OBJECT"),
        FIELD("params", JSON, "without secrets", "PARAMETERS", AS_PARAMETERS),
        FIELD("result", STRING, "its outcome", "RESULT"),
-       FIELD("token", STRING, "the API token used", "TOKEN", .since = "0.3.0"));
+       FIELD("token", STRING, "the API token used", "TOKEN"));
 
 FIELDS(history_fields, FIELD("time", NUMBER, "when it happened", "TIME", AS_WHEN),
        FIELD("kind", TEXT, "change, snapshot, backup, migration, fault or task", "KIND"),
@@ -32,7 +32,7 @@ FIELDS(setting_change_fields,
        FIELD("hidden", BOOLEAN, "the values may be secret, and were not recorded"));
 
 #define HISTORY_KIND                                                                           \
-    ROW("kind", WIRE_TYPE_STRING, false, .since = "0.4.0",                                     \
+    ROW("kind", WIRE_TYPE_STRING, false,                                                       \
         .choices = "change|snapshot|backup|migration|fault|task",                              \
         .help = "only entries of this kind" BY_DEFAULT("all"))
 

@@ -12,7 +12,7 @@ static const WireParameter needs_parameters[] = {
     EXCEPT,
     {"beside", WIRE_TYPE_STRING, false, 1, 63,
      .help = "another node on which to ignore that guest"},
-    {"local", WIRE_TYPE_BOOLEAN, false, .since = "0.4.0",
+    {"local", WIRE_TYPE_BOOLEAN, false,
      .help = "look only at this node's guests, replicas and mounts"},
     END_OF_PARAMETERS};
 
@@ -48,8 +48,8 @@ static const WireParameter rollback_plan_parameters[] = {
     GUEST,
     {"snapshot", WIRE_TYPE_STRING, true, 1, 128, .names = WIRE_NAMES_SNAPSHOT,
      .help = "as for guest.rollback"},
-    {"start", WIRE_TYPE_BOOLEAN, false, .since = "0.3.0", .help = "as for guest.rollback"},
-    {"old_settings", WIRE_TYPE_BOOLEAN, false, .label = "Old settings too", .since = "0.3.0",
+    {"start", WIRE_TYPE_BOOLEAN, false, .help = "as for guest.rollback"},
+    {"old_settings", WIRE_TYPE_BOOLEAN, false, .label = "Old settings too",
      .help = "as for guest.rollback"},
     END_OF_PARAMETERS};
 

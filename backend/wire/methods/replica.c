@@ -68,8 +68,7 @@ FIELDS(replica_fields, FIELD("guest", STRING, "the guest, as vm/100", "ID"),
        FIELD("every", INTEGER, "the interval", "EVERY", AS_SECONDS),
        FIELD("bytes", INTEGER, "sent by the last run", "LAST SENT", AS_BYTES),
        FIELD("reason", STRING, "why it is in that state", "WHY"),
-       FIELD("partial", BOOLEAN, "it works, and the reason only says what it lacks",
-             .since = "0.5.0"),
+       FIELD("partial", BOOLEAN, "it works, and the reason only says what it lacks"),
        FIELD("max_loss", INTEGER, "the tolerated loss, in seconds"),
        FIELD("bandwidth", INTEGER, "its limit, in MiB/s"),
        FIELD("ms", INTEGER, "the last run's duration"),
@@ -79,7 +78,7 @@ FIELDS(replica_fields, FIELD("guest", STRING, "the guest, as vm/100", "ID"),
        FIELD("job", INTEGER, "its number in Proxmox's API"));
 
 static const WireParameter list_parameters[] = {
-    {"here", WIRE_TYPE_BOOLEAN, .since = "0.4.0",
+    {"here", WIRE_TYPE_BOOLEAN,
      .help = "only this node's replicas, without asking other nodes for runs and reasons"},
     END_OF_PARAMETERS};
 

@@ -6,12 +6,12 @@
     ROW("pool", WIRE_TYPE_STRING, false, 1, 64, .label = "Pool", .names = WIRE_NAMES_POOL,     \
         .help = "only for this pool's guests and networks" BY_DEFAULT("the whole cluster")),   \
         ROW("guest", WIRE_TYPE_STRING, false, 1, 256, .label = "Guest",                        \
-            .names = WIRE_NAMES_GUEST, .since = "0.3.0", .help = "only for this guest")
+            .names = WIRE_NAMES_GUEST, .help = "only for this guest")
 
 FIELDS(role_fields, FIELD("who", STRING, "a user, or a group as @NAME", "WHO"),
        FIELD("role", STRING, "the role", "ROLE"),
        FIELD("pool", STRING, "the pool that it is limited to", "POOL"),
-       FIELD("guest", STRING, "the guest that it is limited to", "GUEST", .since = "0.3.0"),
+       FIELD("guest", STRING, "the guest that it is limited to", "GUEST"),
        FIELD("revision", INTEGER, "the revision of its document"));
 
 #define USER                                                                                   \

@@ -15,7 +15,7 @@ static const WireParameter hello_parameters[] = {
      .help = "with person: the session acts as that user, with at most this role"},
     {"pool_role", WIRE_TYPE_STRING, false, .choices = "viewer|operator|admin",
      .help = "with role: the same limit for that person's roles on pools" BY_DEFAULT("role")},
-    {"token_mark", WIRE_TYPE_STRING, false, 1, 500, .secret = true, .since = "0.3.0",
+    {"token_mark", WIRE_TYPE_STRING, false, 1, 500, .secret = true,
      .help = "with role: identifies the token that the user presented on the other node"},
     {"task", WIRE_TYPE_TASK, false,
      .help = "a running task of this node; the session acts for the task's owner; root only"},
@@ -41,8 +41,7 @@ const WireMethod wire_methods_session[] = {
     READ(
         "session.ping",
         PARAMETERS({"with_revision", WIRE_TYPE_BOOLEAN,
-                    .help = "also return a number that changes with the cluster's store",
-                    .since = "0.5.0"}),
+                    .help = "also return a number that changes with the cluster's store"}),
         "checks that the agent responds",
         "an empty object; or revision, with role and pool_role as hello would now return them"),
     READ("session.methods", NULL, "all methods and their parameters", "methods"),

@@ -66,7 +66,7 @@ static const WireParameter recover_parameters[] = {
     END_OF_PARAMETERS};
 
 static const WireParameter test_parameters[] = {
-    {"site", WIRE_TYPE_STRING, true, 1, 32, .since = "0.5.0", .label = "Other site",
+    {"site", WIRE_TYPE_STRING, true, 1, 32, .label = "Other site",
      .help = "the other site's name"},
     CHOICE,
     {"test_timeout", WIRE_TYPE_INTEGER, false, 1, SECONDS_MAX, .unit = "s",

@@ -3,8 +3,7 @@
 #include "backend/wire/methods/table.h"
 
 #define KEEP(name, text)                                                                       \
-    ROW("keep_" name, WIRE_TYPE_INTEGER, false, 0, 100, .since = "0.4.0",                      \
-        .label = "Keep " name, .help = (text))
+    ROW("keep_" name, WIRE_TYPE_INTEGER, false, 0, 100, .label = "Keep " name, .help = (text))
 
 /* Parameters that a job passes on for each of its guests. */
 #define ROTATION                                                                               \
@@ -14,11 +13,11 @@
         KEEP("weekly", "also keep the newest snapshot of each of N weeks"),                    \
         KEEP("monthly", "also keep the newest snapshot of each of N months"),                  \
         KEEP("yearly", "also keep the newest snapshot of each of N years"),                    \
-        ROW("max_used", WIRE_TYPE_INTEGER, false, 0, 100, .since = "0.4.0", .unit = "%",       \
+        ROW("max_used", WIRE_TYPE_INTEGER, false, 0, 100, .unit = "%",                         \
             .label = "Storage limit",                                                          \
             .help =                                                                            \
                 "take no snapshot on a storage that is fuller than this" BY_DEFAULT("90")),    \
-        ROW("expendable", WIRE_TYPE_BOOLEAN, false, .since = "0.4.0", .label = "Expendable",   \
+        ROW("expendable", WIRE_TYPE_BOOLEAN, false, .label = "Expendable",                     \
             .help = "a migration may delete the job's new snapshots if they are in its way")
 
 #define JOB_NODE SCHEDULE_NODE("run the job on this node only" BY_DEFAULT("all nodes"))
@@ -48,8 +47,8 @@ static const WireParameter protect_parameters[] = {
     {"snapshot", WIRE_TYPE_STRING, true, 1, 128, .label = "Snapshot",
      .names = WIRE_NAMES_SNAPSHOT, .help = "the snapshot's name"},
     {"off", WIRE_TYPE_BOOLEAN, false, .label = "Unprotect", .help = "remove the protection"},
-    {"admin_only", WIRE_TYPE_BOOLEAN, false, .since = "0.5.0", .admin = true,
-     .label = "Admins only", .help = "only an admin of the cluster can remove the protection"},
+    {"admin_only", WIRE_TYPE_BOOLEAN, false, .admin = true, .label = "Admins only",
+     .help = "only an admin of the cluster can remove the protection"},
     END_OF_PARAMETERS};
 
 static const WireParameter drop_parameters[] = {
@@ -77,11 +76,11 @@ FIELDS(listed_snapshot_fields, FIELD("guest", TEXT, "the guest, as vm/100", "GUE
        FIELD("created", INTEGER, "when it was taken", "TAKEN", AS_WHEN),
        FIELD("job", STRING, "the job that took it", "JOB"),
        FIELD("protected", BOOLEAN, "it cannot be deleted", "PROTECTED", AS_YES),
-       FIELD("admin_only", BOOLEAN, "only an admin lifts its protection", "ADMINS ONLY", AS_YES,
-             .since = "0.5.0"),
        FIELD("node", TEXT, "the guest's node", "NODE"),
        FIELD("state", STRING, "what it holds, or that it is unfinished", "STATE"),
-       FIELD("description", STRING, "the user's note", "NOTE"));
+       FIELD("description", STRING, "the user's note", "NOTE"),
+       FIELD("admin_only", BOOLEAN, "only an admin lifts its protection", "ADMINS ONLY",
+             AS_YES));
 
 const WireMethod wire_methods_snapshot[] = {
     READ("snapshot.list", list_parameters, "the snapshots of all guests",

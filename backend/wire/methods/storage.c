@@ -36,55 +36,50 @@ static const WireParameter storage_add_parameters[] = {
     {"server", WIRE_TYPE_STRING, false, 1, 255, .when = "kind=nfs|cifs|pbs", .label = "Server",
      .help = "the name or address of the NFS, SMB or backup server"},
     {"datastore", WIRE_TYPE_STRING, false, 1, 64, .when = "kind=pbs", .label = "Datastore",
-     .since = "0.2.0", .help = "the datastore's name on the backup server"},
+     .help = "the datastore's name on the backup server"},
     {"namespace", WIRE_TYPE_STRING, false, 0, 256, .when = "kind=pbs", .label = "Namespace",
-     .since = "0.2.0",
      .help = "the namespace in the datastore, e.g. berlin" BY_DEFAULT("the root")},
     {"token", WIRE_TYPE_STRING, false, 1, 128, .when = "kind=pbs", .label = "API token",
-     .since = "0.2.0",
      .help = "the token's ID on the backup server, USER@REALM!NAME; or a user, USER@REALM"},
     {"url", WIRE_TYPE_STRING, false, 1, 512, .syntax = WIRE_SYNTAX_URL, .when = "kind=s3",
-     .label = "URL", .since = "0.4.0",
-     .help = "the bucket: https://HOST/BUCKET or https://HOST/BUCKET/PREFIX"},
+     .label = "URL", .help = "the bucket: https://HOST/BUCKET or https://HOST/BUCKET/PREFIX"},
     {"access_key", WIRE_TYPE_STRING, false, 1, 128, .when = "kind=s3", .label = "Access key",
-     .since = "0.4.0", .help = "the ID of the bucket's access key"},
+     .help = "the ID of the bucket's access key"},
     {"secret", WIRE_TYPE_STRING, false, 0, 255, .when = "kind=pbs|s3", .label = "Secret",
-     .secret = true, .since = "0.2.0",
+     .secret = true,
      .help =
          "the token's or access key's secret, or user's password, kept encrypted" BY_DEFAULT(
              "the one given before")},
     {"lock_days", WIRE_TYPE_INTEGER, false, 0, 3650, .when = "kind=s3", .label = "Lock for",
-     .unit = "days", .since = "0.4.0",
+     .unit = "days",
      .help =
          "days for which nobody, not even you, can delete a new backup" BY_DEFAULT("no lock")},
     {"region", WIRE_TYPE_STRING, false, 0, 64, .when = "kind=s3", .label = "Region",
-     .since = "0.4.0",
      .help = "the bucket's region" BY_DEFAULT("that in the URL, or us-east-1")},
     {"proxy", WIRE_TYPE_STRING, false, 0, 255, .syntax = WIRE_SYNTAX_URL, .when = "kind=s3",
-     .label = "Proxy", .since = "0.4.0",
-     .help = "a proxy for the bucket, http://HOST:PORT" BY_DEFAULT("none")},
+     .label = "Proxy", .help = "a proxy for the bucket, http://HOST:PORT" BY_DEFAULT("none")},
     {"fingerprint", WIRE_TYPE_STRING, false, 0, 95, .when = "kind=pbs|s3",
-     .label = "Fingerprint", .since = "0.2.0",
+     .label = "Fingerprint",
      .help =
          "SHA-256 of the server's certificate" BY_DEFAULT("verify it against the trusted CAs")},
     {"timeout", WIRE_TYPE_INTEGER, false, 1, 3600, .when = "kind=pbs|s3", .label = "Timeout",
-     .unit = "s", .since = "0.2.0",
+     .unit = "s",
      .help = "how long to wait for a reply from the backup server" BY_DEFAULT("60")},
     {"export", WIRE_TYPE_STRING, false, 1, 1024, .when = "kind=nfs", .label = "Export",
      .offers = "storage.scan", .help = "the directory that the server exports"},
     {"share", WIRE_TYPE_STRING, false, 1, 255, .when = "kind=cifs", .label = "Share",
-     .since = "0.2.0", .help = "the name of the share on the server"},
+     .help = "the name of the share on the server"},
     {"subdirectory", WIRE_TYPE_STRING, false, 1, 1024, .when = "kind=cifs",
-     .label = "Subdirectory", .since = "0.2.0",
+     .label = "Subdirectory",
      .help = "the directory in the share that is the storage" BY_DEFAULT("the whole share")},
     {"portals", WIRE_TYPE_STRINGS, false, 1, 4, .when = "kind=iscsi", .label = "Portals",
-     .since = "0.2.0", .help = "the SAN's addresses, each as HOST or HOST:PORT"},
+     .help = "the SAN's addresses, each as HOST or HOST:PORT"},
     {"target", WIRE_TYPE_STRING, false, 1, 223, .when = "kind=iscsi", .label = "Target",
-     .offers = "storage.scan", .since = "0.2.0", .help = "the iSCSI name of the target"},
+     .offers = "storage.scan", .help = "the iSCSI name of the target"},
     {"group", WIRE_TYPE_STRING, false, 1, 128, .when = "kind=lvm|lvmthin",
      .label = "Volume group", .offers = "storage.scan", .help = "the LVM volume group"},
     {"base", WIRE_TYPE_STRING, false, 1, 255, .when = "kind=lvm", .label = "Base device",
-     .offers = "storage.scan", .since = "0.2.0",
+     .offers = "storage.scan",
      .help = "the LUN (STORAGE:LUN) or device that the group is on; a missing group is created "
              "on it if it is blank"},
     {"pool", WIRE_TYPE_STRING, false, 1, 128, .when = "kind=lvmthin|zfs|rbd", .label = "Pool",
@@ -96,13 +91,13 @@ static const WireParameter storage_add_parameters[] = {
     {"user", WIRE_TYPE_STRING, false, 1, 64, .when = "kind=rbd|cifs|iscsi", .label = "User",
      .help = "the Ceph, SMB or CHAP user" BY_DEFAULT("admin for Ceph, else none")},
     {"password", WIRE_TYPE_STRING, false, 0, 255, .when = "kind=cifs|iscsi",
-     .label = "Password", .secret = true, .since = "0.2.0",
+     .label = "Password", .secret = true,
      .help = "the user's password, kept encrypted for all nodes" BY_DEFAULT(
          "the one given before")},
     {"domain", WIRE_TYPE_STRING, false, 1, 255, .when = "kind=cifs", .label = "Domain",
-     .since = "0.2.0", .help = "the user's domain or workgroup"},
+     .help = "the user's domain or workgroup"},
     {"smb_version", WIRE_TYPE_STRING, false, .choices = "2.0|2.1|3|3.0|3.1.1",
-     .when = "kind=cifs", .label = "SMB version", .since = "0.2.0",
+     .when = "kind=cifs", .label = "SMB version",
      .help = "the version of the protocol" BY_DEFAULT("the newest that the server has")},
     {"options", WIRE_TYPE_STRING, false, 1, 1024, .syntax = WIRE_SYNTAX_MOUNT_OPTIONS,
      .when = "kind=nfs|cifs", .label = "Options",
@@ -114,7 +109,7 @@ static const WireParameter storage_add_parameters[] = {
      .label = "Content",
      .help = "what the storage may hold" BY_DEFAULT("all that the kind supports")},
     {"format", WIRE_TYPE_STRING, false, .choices = "qcow2|raw", .when = "kind=dir|nfs|cifs|lvm",
-     .label = "Disk format", .since = "0.3.0",
+     .label = "Disk format",
      .help = "the format of new disks, where raw has no snapshots" BY_DEFAULT(
          "qcow2, but raw on lvm")},
     {"limit", WIRE_TYPE_BYTES, false, 64 << 10, G_GINT64_CONSTANT(1) << 40,
@@ -124,13 +119,12 @@ static const WireParameter storage_add_parameters[] = {
                  "no limit")},
     {"nodes", WIRE_TYPE_STRINGS, false, 1, 32, .label = "Nodes", .names = WIRE_NAMES_NODE,
      .help = "the nodes that have the storage" BY_DEFAULT("all")},
-    {"keep_jobs", WIRE_TYPE_BOOLEAN, false, .label = "Leave jobs alone", .since = "0.5.0",
+    {"keep_jobs", WIRE_TYPE_BOOLEAN, false, .label = "Leave jobs alone",
      .help = "backup jobs that name no storage stay where they are, if the default changes"},
     {"encrypt", WIRE_TYPE_BOOLEAN, false, .when = "kind=pbs|s3", .label = "Encrypt with a key",
-     .since = "0.5.0",
      .help = "encrypt new backups with a key of the storage's name, created if it is missing"},
     {"unchecked", WIRE_TYPE_BOOLEAN, false, .label = "Add while offline",
-     .help = "add the storage even if it does not work now (compat 0.1: always)"},
+     .help = "add the storage even if it does not work now"},
     {"replace", WIRE_TYPE_BOOLEAN, false, .label = "Replace while in use",
      .help = "change the location or the nodes of a storage that guests have disks on"},
     END_OF_PARAMETERS};
@@ -142,10 +136,9 @@ static const WireParameter storage_lock_parameters[] = {
     END_OF_PARAMETERS};
 
 #define INSECURE                                                                               \
-    ROW("insecure", WIRE_TYPE_BOOLEAN, false, .since = "0.2.0",                                \
-        .help = "do not verify the server's certificate")
+    ROW("insecure", WIRE_TYPE_BOOLEAN, false, .help = "do not verify the server's certificate")
 #define KEEP_CASE                                                                              \
-    ROW("keep_case", WIRE_TYPE_BOOLEAN, false, .since = "0.2.0",                               \
+    ROW("keep_case", WIRE_TYPE_BOOLEAN, false,                                                 \
         .help = "keep upper case in the file extension, as in .ISO")
 
 static const WireParameter image_get_parameters[] = {
@@ -160,11 +153,11 @@ static const WireParameter image_get_parameters[] = {
     {"unchecked", WIRE_TYPE_BOOLEAN, false,
      .help = "download without a checksum; an interrupted download starts over"},
     INSECURE,
-    {"unpack", WIRE_TYPE_BOOLEAN, false, .since = "0.2.0",
+    {"unpack", WIRE_TYPE_BOOLEAN, false,
      .help = "store a compressed download unpacked; the checksum is that of the download"},
-    {"reuse", WIRE_TYPE_BOOLEAN, false, .since = "0.2.0",
+    {"reuse", WIRE_TYPE_BOOLEAN, false,
      .help = "succeed if the storage has a file of that name with the checksum"},
-    {"refresh", WIRE_TYPE_BOOLEAN, false, .since = "0.5.0",
+    {"refresh", WIRE_TYPE_BOOLEAN, false,
      .help =
          "replace the storage's file if its checksum differs, once the new one is verified"},
     KEEP_CASE,
@@ -178,7 +171,7 @@ static const WireParameter image_put_parameters[] = {
     {"size", WIRE_TYPE_BYTES, true, 1, G_GINT64_CONSTANT(1) << 50, .help = "the image's size"},
     {"checksum", WIRE_TYPE_STRING, false, 1, 256,
      .help = "SHA-256 or SHA-512 checksum; without it, an interrupted upload starts over"},
-    {"replace", WIRE_TYPE_BOOLEAN, false, .since = "0.2.0",
+    {"replace", WIRE_TYPE_BOOLEAN, false,
      .help = "replace an unused CD or template of that name; any other existing file must be "
              "identical"},
     KEEP_CASE,

@@ -58,7 +58,7 @@ enum { SECONDS_MAX = 86400 };
             .help = "a monitor's URL, fetched when a run has succeeded on all its nodes"),     \
         ROW("grace", WIRE_TYPE_INTEGER, false, 0, SECONDS_MAX, .unit = "s", .label = "Grace",  \
             .help = "report a run that makes no progress for this long" BY_DEFAULT("3600")),   \
-        ROW("mailto", WIRE_TYPE_STRINGS, false, 0, 32, .label = "Mail to", .since = "0.3.0",   \
+        ROW("mailto", WIRE_TYPE_STRINGS, false, 0, 32, .label = "Mail to",                     \
             .help = "addresses that get its reports, besides the cluster's recipients")
 
 /* Parameters that select the guests of a job; see agent/backup/selection.h. */
@@ -74,8 +74,7 @@ enum { SECONDS_MAX = 86400 };
             .names = WIRE_NAMES_POOL, .help = "only guests that are in one of these pools")
 
 #define DROP_SNAPSHOTS(condition, ...)                                                         \
-    ROW("drop_snapshots", WIRE_TYPE_BOOLEAN, false, .since = "0.4.0",                          \
-        .label = "Drop snapshots",                                                             \
+    ROW("drop_snapshots", WIRE_TYPE_BOOLEAN, false, .label = "Drop snapshots",                 \
         .help = condition "delete unprotected snapshots of jobs if they are in the way",       \
         __VA_ARGS__)
 

@@ -21,7 +21,7 @@ static const WireParameter power_parameters[] = {
     {"force", WIRE_TYPE_BOOLEAN, false, .label = "Force",
      .help = "proceed even if tasks are interrupted, Ceph's data becomes unavailable, or "
              "losing quorum stops other nodes' guests"},
-    {"no_ceph", WIRE_TYPE_BOOLEAN, false, .label = "No Ceph", .since = "0.3.0",
+    {"no_ceph", WIRE_TYPE_BOOLEAN, false, .label = "No Ceph",
      .help = "do not ask the nodes' Ceph whether it can spare this node"},
     PLAN("only show what would happen to the guests and the cluster"),
     END_OF_PARAMETERS};

@@ -36,10 +36,9 @@
 
 #define FORWARD_SCOPE                                                                          \
     ROW("last_port", WIRE_TYPE_INTEGER, false, 1, 65535, .label = "Last port",                 \
-        .since = "0.3.0",                                                                      \
         .help = "the end of a port range; a command also takes 8000-8010 as the port"),        \
         ROW("address", WIRE_TYPE_STRING, false, 1, 49, .label = "Node address",                \
-            .since = "0.3.0", .help = "only this address of the node" BY_DEFAULT("all"))
+            .help = "only this address of the node" BY_DEFAULT("all"))
 
 static const WireParameter settings_parameters[] = {
     VNET,
@@ -75,15 +74,14 @@ static const WireParameter settings_parameters[] = {
     MTU,
     COMMENT,
     {"routed_addresses", WIRE_TYPE_STRINGS, false, 0, 256, .label = "Routed addresses",
-     .since = "0.3.0",
      .help = "single addresses outside the subnet that guests may have, without NAT"},
-    {"allow_from", WIRE_TYPE_STRINGS, false, 0, 64, .label = "Allow from", .since = "0.3.0",
+    {"allow_from", WIRE_TYPE_STRINGS, false, 0, 64, .label = "Allow from",
      .help = "subnets or node interfaces, such as a VPN's, that may connect to the guests"},
-    {"nameserver", WIRE_TYPE_STRING, false, 0, 45, .label = "DNS server", .since = "0.3.0",
+    {"nameserver", WIRE_TYPE_STRING, false, 0, 45, .label = "DNS server",
      .help = "the DNS server that guests are given" BY_DEFAULT("the node, at the gateway")},
     {"nameserver6", WIRE_TYPE_STRING, false, 0, 45, .label = "IPv6 DNS server",
-     .since = "0.3.0", .help = "the same for IPv6"},
-    {"isolate_ports", WIRE_TYPE_BOOLEAN, false, .label = "Isolate ports", .since = "0.3.0",
+     .help = "the same for IPv6"},
+    {"isolate_ports", WIRE_TYPE_BOOLEAN, false, .label = "Isolate ports",
      .help = "bridge nothing between guests on the same node"},
     END_OF_PARAMETERS};
 
@@ -109,8 +107,7 @@ static const WireParameter assign_parameters[] = {
          "its NICs by name, each with bridge, mac, address, address6, changed and writable"},
     {"starts", WIRE_TYPE_BOOLEAN, false,
      .help = "the guest is about to start, so these are all of its NICs"},
-    {"plan", WIRE_TYPE_BOOLEAN, false, .since = "0.4.0",
-     .help = "reserve nothing; the guest need not exist"},
+    {"plan", WIRE_TYPE_BOOLEAN, false, .help = "reserve nothing; the guest need not exist"},
     END_OF_PARAMETERS};
 
 static const WireParameter zone_parameters[] = {

@@ -14,9 +14,9 @@
     ROW("format", WIRE_TYPE_STRING, false, .choices = "raw|qcow2|tree",                        \
         .help = "tree: a container's root file system" BY_DEFAULT("what suits the storage"))
 
-#define FOLDER(release)                                                                        \
+#define FOLDER                                                                                 \
     ROW("folder", WIRE_TYPE_INTEGER, false, GUEST_NUMBER_MIN, GUEST_NUMBER_MAX,                \
-        .since = (release), .label = "VM's folder",                                            \
+        .label = "VM's folder",                                                                \
         .help = "a VM's number: a file goes into images/NUMBER/, and belongs to that VM")
 
 static const WireParameter create_parameters[] = {
@@ -26,13 +26,13 @@ static const WireParameter create_parameters[] = {
     {"size", WIRE_TYPE_BYTES, true, MIB, 1024 * TIB, .syntax = WIRE_SYNTAX_DISK_GIB,
      .help = "the volume's size, as a guest sees it"},
     FORMAT,
-    FOLDER("0.2.0"),
+    FOLDER,
     END_OF_PARAMETERS};
 
 static const WireParameter delete_parameters[] = {
     VOLUME,
     CONFIRM(1024, "the volume's name, to confirm"),
-    {"inserted", WIRE_TYPE_BOOLEAN, false, .since = "0.3.0", .label = "",
+    {"inserted", WIRE_TYPE_BOOLEAN, false, .label = "",
      .help = "delete a CD image even if VMs have it in a drive"},
     END_OF_PARAMETERS};
 
@@ -48,11 +48,11 @@ static const WireParameter assign_parameters[] = {
     {"owner", WIRE_TYPE_STRING, false, 1, 32,
      .help = "the guest's ID, such as vm/101; without it, the record is dropped"},
     {"disk", WIRE_TYPE_STRING, false, 1, 4096, .help = "where the guest had it attached"},
-    {"origin", WIRE_TYPE_STRING, false, 3, 1024, .since = "0.4.0",
+    {"origin", WIRE_TYPE_STRING, false, 3, 1024,
      .help = "the volume that it replaces in a move, and whose former owners it inherits"},
-    {"origin_node", WIRE_TYPE_STRING, false, 1, 63, .since = "0.4.0",
+    {"origin_node", WIRE_TYPE_STRING, false, 1, 63,
      .help = "the node of that volume, unless it is this one"},
-    {"replica", WIRE_TYPE_STRING, false, 1, 63, .since = "0.4.0",
+    {"replica", WIRE_TYPE_STRING, false, 1, 63,
      .help = "the node whose replica of the volume is to outlive the guest"},
     END_OF_PARAMETERS};
 
@@ -79,7 +79,7 @@ const WireMethod wire_methods_volume[] = {
                  PARAMETERS(VOLUME,
                             {"storage", WIRE_TYPE_STRING, true, 1, 64,
                              .names = WIRE_NAMES_STORAGE, .help = "the storage for the copy"},
-                            NAME, FORMAT, FOLDER("0.5.0")),
+                            NAME, FORMAT, FOLDER),
                  "copies a volume that no guest uses to any storage of the node"),
     TASK_COMMAND("volume.resize", ADMIN,
                  PARAMETERS(VOLUME, {"size", WIRE_TYPE_BYTES, true, MIB, 1024 * TIB,
@@ -91,7 +91,7 @@ const WireMethod wire_methods_volume[] = {
     TASK_COMMAND(
         "volume.rollback", ADMIN,
         PARAMETERS(VOLUME, SNAPSHOT,
-                   {"discard_newer", WIRE_TYPE_BOOLEAN, false, .since = "0.2.0",
+                   {"discard_newer", WIRE_TYPE_BOOLEAN, false,
                     .help = "on ZFS, delete the newer snapshots that block the rollback"}),
         "rolls a volume back to a snapshot; data written since is lost",
         .loses = LOSES_LATER_DATA),

@@ -56,7 +56,7 @@ static void test_table(void)
     }
 }
 
-/* The keys, key bindings and --view names of earlier releases lead to today's places. */
+/* Former names in users' settings lead to today's places. */
 static void test_former_names(void)
 {
     static const char *const views[][2] = {{"alarms", "problems"},
@@ -77,6 +77,12 @@ static void test_former_names(void)
         g_autoptr(ActionKeyBindings) keys = action_key_bindings_new(&binding, 1, NULL);
         g_assert_cmpstr(action_for_key(keys, 'Y', IN_ANY | ON_GUEST)->params, ==, places[i][1]);
     }
+
+    const ActionBinding merged = {.action = "dashboard.guests", .keys = "Y"};
+    g_autoptr(ActionKeyBindings) added = action_key_bindings_new(&merged, 1, NULL);
+    g_assert_cmpstr(action_for_key(added, 'Y', IN_ANY | IN_DASHBOARD)->params, ==, "guests");
+    g_assert_cmpstr(action_for_key(added, '2', IN_ANY)->params, ==, "guests");
+    g_assert_null(action_for_key(added, 'Y', IN_ANY));
 
     g_assert_cmpstr(action_for_key(usual, '7', IN_ANY)->params, ==, "timeline");
     g_assert_cmpstr(action_for_key(usual, 'A', IN_ANY)->params, ==, "timeline");

@@ -48,7 +48,7 @@ static Model *make_cluster(void)
     Model *model = model_inventory_new();
     for (guint i = 0; i < G_N_ELEMENTS(names); i++) {
         model_node_apply_hello(model, model_add_cluster_node(model, names[i], NULL), names[i],
-                               "0.3.0", WIRE_ROLE_ADMIN);
+                               "0.5.0", WIRE_ROLE_ADMIN);
         model_node_set_connection_state(model, i, MODEL_CONNECTION_UP, NULL);
     }
 
@@ -117,8 +117,7 @@ static void test_ordered_downtime(void)
         int age; /* seconds */
         const char *expected;
     } cases[] = {{"Reboot node3", 30, "node3 is down as ordered: Reboot node3, by anna|\n"},
-                 {"Reboot node3", 3600, LOST},
-                 {"Plan the reboot of node3", 30, LOST}};
+                 {"Reboot node3", 3600, LOST}};
 
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autoptr(Model) model = make_cluster();
@@ -129,7 +128,7 @@ static void test_ordered_downtime(void)
                             cases[i].title, time, time);
         report(model, 2, task);
 
-        model_node_apply_hello(model, 2, "node3", "0.2.0", WIRE_ROLE_ADMIN);
+        model_node_apply_hello(model, 2, "node3", "0.5.0", WIRE_ROLE_ADMIN);
         model_node_set_connection_state(model, 2, MODEL_CONNECTION_DOWN, "no route");
         report(model, 0, ALARM("cluster/node/node3", "node3", "node3 is not seen"));
         check_issues(model, (IssueContext){0}, cases[i].expected);
@@ -167,7 +166,6 @@ static char *describe_columns(const json_t *issues)
     return g_string_free(text, FALSE);
 }
 
-/* The rows are those of 0.4.0, without a cause. */
 static void test_listed_problems(void)
 {
 #define OFFLINE(node)                                                                          \
@@ -232,19 +230,28 @@ static void test_checks_have_causes(void)
     }
 }
 
+/* Returns the rows of problem.list that node1 has for a start that failed at time 1000. */
+static json_t *list_failed_start(void)
+{
+    g_autoptr(json_t) task = parse(TASK("a", "failed", "1000"));
+    wire_set_string(task, "node", "node1");
+    wire_set_string(task, "title", "Start db");
+    return json_pack("[o]", problem_from_task(task, 1000));
+}
+
 static void test_failed_tasks(void)
 {
     const char *line = "Could not start db: no disk|gantry task log a\n";
     g_autoptr(Model) model = make_cluster();
-    g_autoptr(json_t) seen = parse("{'a':true}");
+    g_autoptr(json_t) seen = parse("{'a':true}"), listed = list_failed_start();
+    json_t *const problems[] = {listed, NULL, NULL};
 
     report(model, 0, TASK("a", "failed", "1000"));
-    check_issues(model, (IssueContext){.opened = 40000}, line);
-    check_issues(model, (IssueContext){.visited = 2000, .opened = 900000}, "");
-    check_issues(model, (IssueContext){.opened = 900, .seen = seen}, "");
+    check_issues(model, (IssueContext){.opened = 40000, .problems = problems}, line);
+    check_issues(model, (IssueContext){.opened = 900, .problems = problems, .seen = seen}, "");
 
     report(model, 1, TASK("b", "done", "1100"));
-    check_issues(model, (IssueContext){.opened = 40000}, "");
+    check_issues(model, (IssueContext){.opened = 40000, .problems = problems}, "");
 }
 
 #define BACKUP(id, name, result)                                                               \

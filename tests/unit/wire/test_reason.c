@@ -13,7 +13,7 @@ static GError *send_over_wire(const GError *error)
     return g_steal_pointer(&message->error);
 }
 
-/* From an older node, this code and field would mean a missing guest. */
+/* In a stored task without a reason, this code and field would mean a missing guest. */
 static void test_every_reason_survives(void)
 {
     for (WireReason reason = 0; reason < WIRE_REASON_COUNT; reason++) {
@@ -29,10 +29,10 @@ static void test_every_reason_survives(void)
     }
 }
 
-static void test_other_releases(void)
+static void test_stored_tasks(void)
 {
     static const struct {
-        const char *expected, *code, *field, *message, *sent, *holder;
+        const char *expected, *code, *field, *message, *sent;
     } cases[] = {
         {"no-such-guest", "not-found", "guest", "there is no guest a on n1"},
         {"other", "unavailable", "guest", "no guest a is known on n1 yet"},
@@ -41,19 +41,15 @@ static void test_other_releases(void)
         {"other", "not-found", "guest", "text", .sent = "of-a-later-release"},
         {"held-by-task", "busy", NULL,
          "vm/100 is busy: \"Start a\" of root (20261123T101500.123456-n-1) is running; wait "
-         "for it or cancel it",
-         .holder = "20261123T101500.123456-n-1"},
+         "for it or cancel it"},
     };
 
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autoptr(json_t) json =
-            json_pack("{s:s,s:{s:s,s:s*,s:s*}}", "message", cases[i].message, "data", "code",
-                      cases[i].code, "field", cases[i].field, "reason", cases[i].sent);
-        g_autoptr(GError) error = wire_error_from_json(json);
-        g_autoptr(GError) forwarded = send_over_wire(error);
+            json_pack("{s:s,s:s,s:s*,s:s*}", "error", cases[i].message, "code", cases[i].code,
+                      "field", cases[i].field, "reason", cases[i].sent);
 
-        g_assert_cmpstr(wire_reason_name(wire_error_reason(forwarded)), ==, cases[i].expected);
-        g_assert_cmpstr(wire_error_get_holder(forwarded), ==, cases[i].holder);
+        g_assert_cmpstr(wire_reason_name(wire_reason_of_task(json)), ==, cases[i].expected);
     }
 }
 
@@ -87,7 +83,7 @@ int main(int argc, char **argv)
 {
     g_test_init(&argc, &argv, NULL);
     g_test_add_func("/reason/survives", test_every_reason_survives);
-    g_test_add_func("/reason/other-releases", test_other_releases);
+    g_test_add_func("/reason/stored-tasks", test_stored_tasks);
     g_test_add_func("/reason/full-disk", test_full_disk);
     g_test_add_func("/reason/dropped", test_dropped_error_is_logged);
     return g_test_run();

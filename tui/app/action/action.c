@@ -29,10 +29,6 @@
     ROW(id, words, NULL, place, does, NULL, text, .keys = its_keys, __VA_ARGS__)
 #define VIEW(view, its_keys, text, ...)                                                        \
     DO("view." view, view, its_keys, IN_ANY, VIEW, text, .params = (view), __VA_ARGS__)
-/* Defines an action that opens a view, and whose key works only on the dashboard. */
-#define FROM_DASHBOARD(view)                                                                   \
-    DO("dashboard." view, view, NULL, IN_DASHBOARD, VIEW,                                      \
-       "the same as view." view ", on the dashboard only", .params = (view), .retired = true)
 #define RUN(id, words, key, place, needed, call, steps, text, ...)                             \
     ROW(id, words, key, place, RUN, call, text, .needs = needed, .params = steps, __VA_ARGS__)
 /* Defines an action that is available if the guest's state allows GUEST_ACTION_<its_act>. */
@@ -65,10 +61,6 @@
 /* Defines an action, found by search, that opens a tab of the selected guest or node. */
 #define TAB(id, words, place, tab, text, also)                                                 \
     ROW(id, words, NULL, place, OPEN, NULL, text, .params = (tab), .synonyms = (also))
-/* Defines an action for the key bindings of earlier releases, whose tab is now part of another.
- */
-#define FORMER_TAB(id, place, tab)                                                             \
-    ROW(id, tab, NULL, place, OPEN, NULL, "open this tab", .params = (tab), .retired = true)
 
 #define OBJECTS (ON_NODE | ON_GUEST | ON_STORAGE | ON_LINK | ON_TASK | ON_EVENT | ON_ALARM)
 
@@ -112,9 +104,6 @@ static const Action table[] = {
        "clear the filter and marks, or go back to the previous view"),
     DO("menu", "actions", "a", OBJECTS | IN_CLUSTER, MENU,
        "list the actions for the marked rows, or for this one"),
-    FROM_DASHBOARD("guests"),
-    FROM_DASHBOARD("nodes"),
-    FROM_DASHBOARD("tasks"),
     DO("palette", "search", ": Ctrl-P", IN_ANY, PALETTE,
        "search for an object, an action or a view"),
     DO("switch", "tree or tabs", "i F6", IN_GUESTS | IN_OBJECT, SWITCH,
@@ -166,8 +155,6 @@ static const Action table[] = {
         "task history changed errors failed who when"),
     TAB("tab.summary", "its charts", ON_GUEST | ON_NODE, "Charts", "show its load over time",
         "summary slow performance graphs usage uptime status statistics load io delay"),
-    FORMER_TAB("tab.tasks", ON_GUEST | ON_NODE, "Timeline"),
-    FORMER_TAB("tab.details", ON_GUEST, "Settings"),
     TAB("tab.machine", "machine and versions", ON_NODE, "Machine",
         "show the node's CPUs, memory, file systems and versions",
         "kernel package pveversion hardware"),
@@ -583,7 +570,7 @@ static const Action table[] = {
          .synonyms = "disks volumes pools datastores local-lvm full free space usage"),
     VIEW("links", "5", "list the network interfaces",
          .synonyms = "networks bridges interfaces"),
-    VIEW("timeline", "7", "list what has happened and who did it, and undo it",
+    VIEW("timeline", "7 A", "list what has happened and who did it, and undo it",
          .synonyms = "events audit cluster logs history who"),
     VIEW("problems", "8", "list the problems, and the doctor's advice",
          .synonyms = "alarms doctor warnings errors why crashed emergency troubleshoot health "
@@ -601,8 +588,6 @@ static const Action table[] = {
     VIEW("preview", NULL, "show the effect of each node's failure"),
     VIEW("balance", NULL, "show the migrations that would even out the load",
          .synonyms = "rebalance drs crs"),
-    DO("view.audit", "timeline", "A", IN_ANY, VIEW, "the same as view.timeline",
-       .params = "timeline", .retired = true),
     DO("columns.protection", "coverage", NULL, IN_ANY, COLUMN_SET,
        "list which guests have snapshots, backups and replicas", .params = "protection"),
     VIEW("messages", "M", "show earlier status messages, and their logs"),
@@ -637,14 +622,20 @@ guint action_count(void)
     return G_N_ELEMENTS(table) - 1;
 }
 
-/* Names in the key bindings of earlier releases, and the actions that they stand for. */
-static const char *const former_names[][2] = {{"view.alarms", "view.problems"},
-                                              {"view.events", "view.timeline"}};
-
-const char *action_get_former_name(guint index)
-{
-    return index < G_N_ELEMENTS(former_names) ? former_names[index][0] : NULL;
-}
+/* Names that users' key bindings may have, and the actions that they stand for. */
+static const struct {
+    const char *name, *action;
+    unsigned where; /* its keys work there, besides the action's own; 0: they replace those */
+} former_names[] = {
+    {"view.alarms", "view.problems"},
+    {"view.events", "view.timeline"},
+    {"view.audit", "view.timeline", IN_ANY},
+    {"dashboard.guests", "view.guests", IN_DASHBOARD},
+    {"dashboard.nodes", "view.nodes", IN_DASHBOARD},
+    {"dashboard.tasks", "view.tasks", IN_DASHBOARD},
+    {"tab.tasks", "tab.history", ON_GUEST | ON_NODE},
+    {"tab.details", "tab.hardware", ON_GUEST},
+};
 
 const Action *action_find(const char *name)
 {
@@ -655,8 +646,8 @@ const Action *action_find(const char *name)
             g_hash_table_insert(by_name, (gpointer)(gintptr)table[i].name,
                                 (gpointer)(gintptr)&table[i]);
         for (size_t i = 0; i < G_N_ELEMENTS(former_names); i++)
-            g_hash_table_insert(by_name, (gpointer)(gintptr)former_names[i][0],
-                                g_hash_table_lookup(by_name, former_names[i][1]));
+            g_hash_table_insert(by_name, (gpointer)(gintptr)former_names[i].name,
+                                g_hash_table_lookup(by_name, former_names[i].action));
     }
     return g_hash_table_lookup(by_name, name);
 }
@@ -772,7 +763,25 @@ bool action_opens_object(const Action *action)
 
 struct ActionKeyBindings {
     Key keys[G_N_ELEMENTS(table)][ACTION_KEYS_MAX];
+    Key former[G_N_ELEMENTS(former_names)][ACTION_KEYS_MAX];
 };
+
+/* Returns the keys that a binding of this name replaces. The name must be known. */
+static Key *find_bound_keys(ActionKeyBindings *keys, const char *name)
+{
+    for (size_t i = 0; i < G_N_ELEMENTS(former_names); i++)
+        if (former_names[i].where && g_str_equal(former_names[i].name, name))
+            return keys->former[i];
+    return keys->keys[action_find(name) - table];
+}
+
+static bool has_key(const Key *keys, Key key)
+{
+    for (int i = 0; i < ACTION_KEYS_MAX && keys[i]; i++)
+        if (keys[i] == key)
+            return true;
+    return false;
+}
 
 static bool parse_key_bindings(const char *text, Key *keys, GError **error)
 {
@@ -810,7 +819,9 @@ ActionKeyBindings *action_key_bindings_new(const ActionBinding *bindings, guint 
             return wire_fail_null(error, WIRE_ERROR_CONFIG,
                                   "%s is destructive and cannot be bound to a key",
                                   action->name);
-        if (!parse_key_bindings(bindings[i].keys, keys->keys[action - table], error))
+
+        Key *bound = find_bound_keys(keys, bindings[i].action);
+        if (!parse_key_bindings(bindings[i].keys, bound, error))
             return NULL;
     }
 
@@ -824,13 +835,13 @@ void action_key_bindings_free(ActionKeyBindings *keys)
 
 const Action *action_for_key(const ActionKeyBindings *keys, Key key, unsigned where)
 {
-    for (guint i = 0; i < action_count(); i++) {
-        if (!(table[i].where & where))
-            continue;
-        for (int k = 0; k < ACTION_KEYS_MAX && keys->keys[i][k]; k++)
-            if (keys->keys[i][k] == key)
-                return &table[i];
-    }
+    for (size_t i = 0; i < G_N_ELEMENTS(former_names); i++)
+        if ((former_names[i].where & where) && has_key(keys->former[i], key))
+            return action_find(former_names[i].action);
+
+    for (guint i = 0; i < action_count(); i++)
+        if ((table[i].where & where) && has_key(keys->keys[i], key))
+            return &table[i];
     return NULL;
 }
 

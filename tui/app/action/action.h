@@ -133,7 +133,7 @@ typedef struct {
     bool places;   /* DO_FORM: the cluster chooses the node, unless the user selected one */
     bool any_node; /* DO_FORM: Ctrl-N can switch nodes even if a list row supplied parameters */
     bool reports;  /* task failure reports a finding, not bad input: do not reopen the form */
-    bool retired;  /* not in palette or help; used only by settings files or a view's tab */
+    bool retired;  /* not in palette or help; only a view offers it */
     bool of_site; /* its parameter `site` is a second site; its dialogs name this cluster too */
     /* Form layout. Space-separated parameter names; each may be NULL. */
     const char *only;     /* if set, the only optional fields that the form shows */
@@ -166,10 +166,8 @@ typedef struct {
 /* Returns the table of all console actions, terminated by a row without a name. */
 const Action *actions(void);
 guint action_count(void);
-/* Also finds an action by a name that earlier releases had for it. */
+/* Also finds an action by a former name, which users' key bindings may have. */
 const Action *action_find(const char *name);
-/* Returns one of those names, or NULL after the last. */
-const char *action_get_former_name(guint index);
 /* Returns TRUE if the action applies to selected objects rather than to the screen. */
 bool action_operates_on_objects(const Action *action);
 /* Returns TRUE if the action stops, destroys or removes something. Such actions are never on a

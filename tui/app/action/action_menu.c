@@ -188,8 +188,7 @@ static void add_row_actions(Console *console, GPtrArray *items, const GPtrArray 
     }
 }
 
-/* An update is offered for any container, since older agents do not tell which is an
- * application. */
+/* Only an application container has an image to update. */
 static bool is_rare_here(const Action *action, const GPtrArray *targets)
 {
     if (action != action_find("guest.update"))

@@ -174,18 +174,16 @@ static void describe_rollback_plan(const PendingAction *pending, const json_t *p
 }
 
 /* Handles the rollback plan. Keys typed while waiting are dropped, so that the user cannot
- * confirm a dialog unseen. An older agent has no plan, and itself refuses a rollback that would
- * delete snapshots. */
+ * confirm a dialog unseen. */
 static void on_rollback_plan_reply(const json_t *plan, const GError *error, gpointer user)
 {
     PendingAction *pending = user;
     pending_action_mark_rpc_done(pending);
     g_autoptr(GArray) held = pending_action_steal_typeahead(pending);
 
-    bool refused = error && wire_error_code(error) != WIRE_ERROR_METHOD;
-    if (held && refused)
+    if (held && error)
         console_show_refusal(pending->console, pending->action, pending->name, error->message);
-    if (!held || refused) {
+    if (!held || error) {
         pending_action_free(pending);
         return;
     }
@@ -266,17 +264,15 @@ static void on_preview_reply(const json_t *preview, const GError *error, gpointe
     show_confirmation(pending, victims->str, "");
 }
 
-/* An agent before 0.5.0 refuses to preview the removal of a key. */
 static void on_key_preview_reply(const json_t *preview, const GError *error, gpointer user)
 {
     PendingAction *pending = user;
     pending_action_mark_rpc_done(pending);
     g_autoptr(GArray) held = pending_action_steal_typeahead(pending);
 
-    const bool refused = error && wire_error_code(error) != WIRE_ERROR_PARAMS;
-    if (held && refused)
+    if (held && error)
         console_show_refusal(pending->console, pending->action, pending->name, error->message);
-    if (!held || refused) {
+    if (!held || error) {
         pending_action_free(pending);
         return;
     }
@@ -311,19 +307,6 @@ static char *format_remaining_guests_warning(const PendingAction *pending)
                                     "Enter on the node shows how.\n",
                        count, count == 1 ? "" : "s", names->str, count > NAMED ? " ..." : "")
                  : NULL;
-}
-
-/* Under `compat` the agent's default is yes. The console's is no, with or without a form. */
-static void state_old_settings(const PendingAction *pending)
-{
-    const ModelNode *node = pending_action_get_node(pending);
-    if (!node || !node->compat)
-        return;
-    if (!text_is_any(pending->action->method, "guest.rollback", "backup.restore"))
-        return;
-
-    if (!json_object_get(pending->params, "old_settings"))
-        wire_set_boolean(pending->params, "old_settings", FALSE);
 }
 
 /* ---- effects on guests ---- */
@@ -361,7 +344,6 @@ void confirm_and_send_action(PendingAction *pending)
 {
     const Action *action = pending->action;
 
-    state_old_settings(pending);
     if (!pending->subjects && action_offer_shutdown_on_submit(pending))
         return;
     /* Fetch a plan only for a single guest. For several, each node itself refuses a rollback

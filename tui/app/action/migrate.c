@@ -5,7 +5,6 @@
 #include "backend/base/text.h"
 #include "backend/placement/answer.h"
 #include "backend/wire/params/guest.h"
-#include "backend/wire/release/version.h"
 #include "tui/model/units.h"
 
 enum { NODE_SECONDS = 5, RETRY_SECONDS = 3, DEADLINE = 10000 /* ms */ };
@@ -241,24 +240,15 @@ static bool on_suggested_node_picked(const PickerItem *item, gpointer user)
     return false;
 }
 
-/* Asks which node the guest should migrate to. Every node gives the same answer, but nodes of
- * an older release give none. */
+/* Asks which node the guest should migrate to. */
 static void request_placement(TargetChoice *choice, const ModelNode *source, RpcReply reply)
 {
-    const GPtrArray *nodes =
-        model_get_objects_of_kind(console_inventory(choice->console), OBJECT_NODE);
-    const ModelNode *asked = source;
-    for (guint i = 0; i < nodes->len && wire_version_is_older(asked->agent); i++) {
-        g_autofree char *refusal = target_node_refusal(choice, nodes->pdata[i]);
-        asked = refusal ? asked : nodes->pdata[i];
-    }
-
     g_autoptr(json_t) ids =
         json_pack("[s]", g_array_index(choice->subjects, InventoryRef, 0).id);
     const GuestPlaceParams params = {
         .from = source->name, .guests = wire_strings_from_json(ids), .timeout = NODE_SECONDS};
     choice->ask =
-        cluster_call(console_current_cluster(choice->console), asked->base.node, "guest.place",
+        cluster_call(console_current_cluster(choice->console), source->base.node, "guest.place",
                      guest_place_params_json(&params), DEADLINE, reply, choice);
 }
 

@@ -5,7 +5,6 @@
 #include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
 #include "backend/wire/params/results.h"
-#include "backend/wire/release/features.h"
 
 enum { NAMED = 6, DEADLINE = 10000 /* ms */ };
 
@@ -88,9 +87,7 @@ void reboot_ask_confirmation(Console *console, const Action *action, const Model
 {
     const Model *model = console_inventory(console);
     const GuestRebootParams requested = guest_reboot_params(params);
-    const bool applies = WIRE_OR(requested, apply, true) &&
-                         feature_is_in_release(FEATURE_REBOOT_APPLIES,
-                                               model_node_at(model, guest->base.node)->agent);
+    const bool applies = WIRE_OR(requested, apply, true);
 
     Reboot *self = g_new(Reboot, 1);
     *self = (Reboot){.console = console,

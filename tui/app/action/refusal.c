@@ -58,11 +58,7 @@ static bool snapshot_needs_stop(const ModelGuest *guest)
 {
     if (guest->state != GUEST_STATE_RUNNING || !guest->snapshot_refusal)
         return false;
-    if (guest->snapshot_needs_stop != MODEL_UNKNOWN)
-        return guest->snapshot_needs_stop;
-
-    /* Agents before 0.4.0 send only the text. */
-    return strstr(guest->snapshot_refusal, "stop it first") != NULL;
+    return guest->snapshot_needs_stop == TRUE;
 }
 
 bool action_needs_shutdown(const Action *action, const Model *model, const ModelGuest *guest)

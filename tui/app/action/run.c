@@ -4,7 +4,6 @@
 
 #include "backend/wire/message.h"
 #include "backend/wire/params/results.h"
-#include "backend/wire/release/features.h"
 #include "backend/wire/task_text.h"
 #include "backend/wire/values/way_back.h"
 #include "tui/app/action/call_queue.h"
@@ -189,15 +188,11 @@ static json_t *build_action_params(const ActionRequest *request, const ModelObje
         action_add_input_to_params(action, request->value, params);
 
     /* As in Proxmox VE's web interface, a reboot applies the pending changes. */
-    const ModelNode *node =
-        object ? model_node_at(console_inventory(request->console), object->node) : NULL;
-    if (action->act == GUEST_ACTION_REBOOT && node &&
-        feature_is_in_release(FEATURE_REBOOT_APPLIES, node->agent))
+    if (action->act == GUEST_ACTION_REBOOT)
         wire_set_boolean(params, "apply", TRUE);
     if (request->params)
         (void)json_object_update(params, request->params);
 
-    /* An older agent reports no references, and would refuse the parameter. */
     if (object && request->unschedules &&
         wire_array_has(request->referenced, model_object_get_id(object)))
         wire_set_boolean(params, "unschedule", TRUE);

@@ -7,7 +7,6 @@
 
 #include "backend/wire/message.h"
 #include "backend/wire/recovery_plan.h"
-#include "backend/wire/release/features.h"
 #include "tui/app/form/cluster_forms.h"
 #include "tui/model/parameter.h"
 #include "tui/model/units.h"
@@ -124,15 +123,10 @@ static void append_new_guest_summary(const PendingAction *pending, const json_t 
     g_string_append_c(out, '.');
 }
 
-/* The form shows and sends the field only for Windows. It may be opened again on another node.
- */
+/* The form shows and sends the field only for Windows. */
 static void suggest_boot_key(const PendingAction *pending)
 {
-    const ModelNode *node = pending_action_get_node(pending);
-    if (node && feature_is_in_release(FEATURE_BOOT_KEY, node->agent))
-        wire_set_boolean(pending->preset, "press_key", TRUE);
-    else
-        (void)json_object_del(pending->preset, "press_key");
+    wire_set_boolean(pending->preset, "press_key", TRUE);
 }
 
 static void append_device_edit_hint(const PendingAction *pending, const json_t *texts,
@@ -241,8 +235,7 @@ static const FormLayoutField disk_add_fields[] = {
     {"copy"},
     {NULL}};
 
-/* Proposes the storage of the guest's first disk. It is sent explicitly, because the agent's
- * default depends on the cluster's compat setting. */
+/* Proposes the storage of the guest's first disk. */
 static void suggest_new_disk_storage(const PendingAction *pending)
 {
     g_autofree char *storage = storage_of_disk(wire_array_find(pending->disks, "kind", "disk"));
@@ -475,13 +468,8 @@ static void describe_backup_verify(const PendingAction *pending, const json_t *t
                            field_or_default(pending, texts, "storage", "the storage"));
 }
 
-/* An older agent refuses the parameter. */
 static void suggest_required_check(const PendingAction *pending)
 {
-    const ModelNode *node = pending_action_get_node(pending);
-    if (!node || !feature_is_in_release(FEATURE_GUEST_CHECKS, node->agent))
-        return;
-
     (void)json_object_update_missing_new(pending->preset,
                                          json_pack("{s:b}", "require_check", TRUE));
 }
@@ -493,18 +481,8 @@ static void describe_update(const PendingAction *pending, const json_t *texts, G
 
 /* ---- the cluster ---- */
 
-/* An older agent refuses the parameters. */
-static bool node_can_keep_jobs(const PendingAction *pending)
-{
-    const ModelNode *node = pending_action_get_node(pending);
-    return node && feature_is_in_release(FEATURE_KEEP_JOBS, node->agent);
-}
-
 static void suggest_safe_backups(const PendingAction *pending)
 {
-    if (!node_can_keep_jobs(pending))
-        return;
-
     json_t *safe = json_pack("{s:b}", "keep_jobs", TRUE);
     if (!json_object_get(pending->given, "storage"))
         wire_set_boolean(safe, "encrypt", TRUE);

@@ -37,7 +37,7 @@ typedef struct {
     void (*shape)(const ListPage *page, const json_t *answer, json_t *rows);
     void (*amend)(const ListPage *page, json_t *row); /* edits a copy of each reply row */
     bool any_member; /* with LIST_ASK_SUBJECT: if the node is lost, ask another cluster node */
-    bool optional;   /* hide errors: an older agent or a lower role may not allow the call */
+    bool optional;   /* hide errors: a lower role may not allow the call */
     bool privileged; /* for a user whose role forbids the call, the reply is empty */
     bool slow;       /* beside the tree, it is asked only if the cursor stays for a while */
     bool beside;     /* this query's rows are needed only for the side panel */

@@ -47,7 +47,7 @@ const SectionRow *section_find_by_view(const ViewClass *view)
     return NULL;
 }
 
-/* Scripts and settings of earlier releases name these views. */
+/* Users' settings may have these names for views. */
 static const char *translate_former_name(const char *name)
 {
     if (text_is_any(name, "alarms", "doctor"))

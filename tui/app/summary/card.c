@@ -408,7 +408,7 @@ static void on_history(const json_t *result, const GError *error, gpointer user)
     Card *card = user;
     card->call = NULL;
     if (error)
-        return; /* agents before 0.4.0 keep no history */
+        return;
 
     wire_json_unref_and_set(&card->changes, json_incref(json_object_get(result, "history")));
     console_queue_redraw(card->console);

@@ -2,24 +2,12 @@
  * deleted. */
 #include "backend/wire/params/backup.h"
 #include "backend/wire/params/results.h"
-#include "backend/wire/release/features.h"
 #include "tui/command/context.h"
 #include "tui/command/output.h"
 #include "tui/command/steps.h"
 
 #include <stdio.h>
 #include <string.h>
-
-static gboolean agents_support_prune_filter(Client *client)
-{
-    for (guint i = 0; i < client_node_count(client); i++) {
-        const ClientNode *node = client_node_at(client, i);
-        if (!node->error && !feature_is_in_release(FEATURE_PRUNE_FILTER,
-                                                   connection_peer(node->connection)->agent))
-            return FALSE;
-    }
-    return TRUE;
-}
 
 /* In interactive use, shows the list first and restricts the deletion to it. */
 gboolean command_backup_prune(const CommandContext *cmd, GError **error)
@@ -49,8 +37,7 @@ gboolean command_backup_prune(const CommandContext *cmd, GError **error)
 
     g_autofree char *table = output_format_table(cmd->command->columns, rows);
     fprintf(stderr, "%s%zu of these backups will be deleted for good.\n", table, count);
-    if (agents_support_prune_filter(cmd->client))
-        json_object_set(cmd->params, "only", victims);
+    json_object_set(cmd->params, "only", victims);
     if (!command_ask_to_continue(cmd, "deleted", error))
         return FALSE;
 

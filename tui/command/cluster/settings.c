@@ -1,6 +1,5 @@
 /* cluster settings and cluster console-settings: show and change the cluster-wide settings. */
 #include "backend/base/text_file.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/params/cluster.h"
 #include "backend/wire/params/results.h"
 #include "backend/wire/struct.h"
@@ -18,30 +17,16 @@ static const CommandColumn columns[] = {{"name", "SETTING"},
                                         {"help", "WHAT IT IS"},
                                         {NULL}};
 
-static const char *describe_compat(ClusterSettingsResult answer, const char *help)
-{
-    if (g_strcmp0(answer.compat_mode, COMPAT_0_1_ONLY) == 0)
-        return "as under 0.3.0, this does not include 0.2; set it again to include that";
-    if (g_strcmp0(answer.compat_mode, COMPAT_NONE) == 0 ||
-        WIRE_OR(answer, compat_includes_0_3, TRUE))
-        return help;
-    return "as under 0.4.0, this does not include 0.3; set it again to include that";
-}
-
 /* Lists the settings in the order of the method's parameters, which supply the descriptions. */
 static json_t *build_setting_rows(const WireMethod *method, ClusterSettingsResult answer)
 {
     json_t *rows = json_array();
     for (const WireParameter *p = method->parameters; p && p->name; p++) {
         json_t *value = json_object_get(answer.settings, p->name);
-        const char *help = p->help;
-
-        if (g_str_equal(p->name, "compat"))
-            help = describe_compat(answer, help);
         if (value)
             json_array_append_new(
                 rows, json_pack("{s:s,s:O,s:b,s:s}", "name", p->name, "value", value, "set",
-                                wire_strings_contain(answer.set, p->name), "help", help));
+                                wire_strings_contain(answer.set, p->name), "help", p->help));
     }
     return rows;
 }

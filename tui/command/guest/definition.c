@@ -4,7 +4,6 @@
 #include "backend/placement/answer.h"
 #include "backend/wire/params/guest.h"
 #include "backend/wire/params/results.h"
-#include "backend/wire/release/features.h"
 #include "tui/command/context.h"
 #include "tui/command/extra_parameters.h"
 #include "tui/command/output.h"
@@ -28,11 +27,7 @@ gboolean command_guest_create(const CommandContext *cmd, GError **error)
     if (!connection || !connection_peer(connection)->peers)
         return connection && command_run_method(cmd, error);
 
-    /* An agent before 0.4.0 would refuse the tag. */
     json_t *needs = command_params_for_method(cmd, wire_method_find("guest.place_new"));
-    if (!feature_is_in_release(FEATURE_PLACEMENT_BY_VLAN, connection_peer(connection)->agent))
-        (void)json_object_del(needs, "vlan");
-
     g_autoptr(json_t) result =
         command_send_rpc(cmd, connection, "guest.place_new", needs, error);
     const PlacementAnswer placed = placement_answer(result);

@@ -34,7 +34,7 @@ static void print_what_is_unchecked(const json_t *answer, const GError *failure)
     if (!isatty(STDERR_FILENO) && !prompts_are_shown_in_tui_dialog())
         return;
 
-    /* Any other refusal is the change's own, or that of an older agent. */
+    /* Any other refusal is the change's own. */
     if (failure && wire_error_code(failure) == WIRE_ERROR_TIMEOUT)
         command_print_notice("Not checked: the effects on guests: %s", failure->message);
     STRINGS_EACH (line, effects_answer(answer).unchecked)
@@ -67,16 +67,10 @@ static gboolean add_to_plan(const CommandContext *cmd, Connection *connection,
                             const WireMethod *method, json_t *plan, GError **error)
 {
     g_autoptr(json_t) params = command_params_for_method(cmd, method);
-    g_autoptr(GError) failure = NULL;
     g_autoptr(json_t) answer =
-        command_ask_for_effects(cmd, connection, method->name, params, &failure);
-    if (!answer && wire_error_code(failure) == WIRE_ERROR_METHOD)
-        return wire_fail(error, WIRE_ERROR_STATE,
-                         "%s cannot plan this change: upgrade it to Gantry 0.5.0. Nothing was "
-                         "changed",
-                         connection_name(connection));
+        command_ask_for_effects(cmd, connection, method->name, params, error);
     if (!answer)
-        return wire_pass(error, &failure);
+        return FALSE;
 
     print_remarks(answer);
     JSON_MEMBERS (member, list, plan)

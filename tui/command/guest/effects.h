@@ -4,8 +4,8 @@
 
 #include "tui/command/context.h"
 
-/* Returns a new EffectsAnswer for a call of one of EFFECTS_METHODS. Fails as that call would,
- * and with WIRE_ERROR_METHOD before 0.5.0. Waits longer under --plan. */
+/* Returns a new EffectsAnswer for a call of one of EFFECTS_METHODS. Fails as that call would.
+ * Waits longer under --plan. */
 json_t *command_ask_for_effects(const CommandContext *cmd, Connection *connection,
                                 const char *method, const json_t *params, GError **error);
 

@@ -2,7 +2,6 @@
 
 #include "backend/wire/namesakes.h"
 #include "backend/wire/params/results.h"
-#include "backend/wire/release/features.h"
 #include "tui/command/extra_parameters.h"
 #include "tui/command/warning.h"
 
@@ -45,8 +44,7 @@ static json_t *query_store(const CommandContext *cmd, Connection *asked, json_t 
     const WireMethod *method = wire_method_find("cluster.guests");
 
     json_t *params = json_pack("{s:O}", "named", words);
-    if (!feature_is_in_release(FEATURE_GUESTS_BY_NAME, connection_peer(asked)->agent) ||
-        !wire_parameters_validate_values(method->name, method->parameters, params, NULL))
+    if (!wire_parameters_validate_values(method->name, method->parameters, params, NULL))
         json_object_clear(params);
     return command_send_rpc(cmd, asked, method->name, params, error);
 }

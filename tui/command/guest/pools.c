@@ -1,5 +1,5 @@
-/* `pool ls` and `pool usage`. On a terminal and with --wide, both show what each pool uses of
- * its quotas. */
+/* `pool ls` and `pool usage`. Both show what each pool uses of its quotas: `pool usage` in a
+ * second table, on a terminal and with --wide. */
 #include "backend/base/each.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/pool.h"
@@ -11,10 +11,10 @@
 
 static const CommandColumn list_columns[] = {{"pool", "POOL"},
                                              {"comment", "COMMENT"},
+                                             {"guests", "GUESTS"},
                                              {"cores", "CORES"},
                                              {"memory", "MEMORY"},
                                              {"disk", "DISK"},
-                                             {"guests", "GUESTS"},
                                              {NULL}};
 static const CommandColumn total_columns[] = {
     {"pool", "TOTAL"}, {"cores", "CORES"}, {"memory", "MEMORY"}, {"disk", "DISK"}, {NULL}};
@@ -56,7 +56,7 @@ static void add_totals(json_t *pool, const json_t *usage)
 
 gboolean command_pool_list(const CommandContext *cmd, GError **error)
 {
-    if (!shows_totals(cmd))
+    if (!command_is_human_output(cmd))
         return command_list_rows_from_given_nodes(cmd, error);
 
     g_autoptr(json_t) pools = query_rows(*cmd, "ls");

@@ -2,7 +2,6 @@
 
 #include "backend/wire/params/results.h"
 #include "backend/wire/params/undo.h"
-#include "backend/wire/release/features.h"
 #include "backend/wire/task.h"
 #include "backend/wire/task_text.h"
 #include "backend/wire/values/effects.h"
@@ -251,9 +250,9 @@ static void print_plan(const CommandContext *cmd, const char *guest,
 
 /* ---- going back ---- */
 
-void command_join_change_to_task(Connection *connection, json_t *params, const char *task)
+void command_join_change_to_task(json_t *params, const char *task)
 {
-    if (task && feature_is_in_release(FEATURE_EFFECTS, connection_peer(connection)->agent))
+    if (task)
         wire_set_string(params, "part_of", task);
 }
 
@@ -304,7 +303,7 @@ static gboolean run_calls(const CommandContext *cmd, const GuestHistoryItem *ent
         json_t *params = json_deep_copy(call.params);
         const WireMethod *method = wire_method_find(call.method);
         if (method && wire_parameter_find(method, "part_of"))
-            command_join_change_to_task(cmd->connection, params, task);
+            command_join_change_to_task(params, task);
 
         if (run_call(cmd, call.method, params, &task, error))
             continue;

@@ -19,5 +19,5 @@
 CommandFunction command_undo, command_guest_update;
 
 /* Changes these parameters of guest.set, so that the history shows the call and the task as one
- * change, and one undo takes both back. task may be NULL. An older agent keeps two entries. */
-void command_join_change_to_task(Connection *connection, json_t *params, const char *task);
+ * change, and one undo takes both back. task may be NULL. */
+void command_join_change_to_task(json_t *params, const char *task);

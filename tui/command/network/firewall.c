@@ -542,7 +542,6 @@ static json_t *import_file(const CommandContext *cmd, const char *path,
 static gboolean validate_firewall_files(const CommandContext *cmd, GPtrArray *paths,
                                         json_t *answers, GError **error)
 {
-    const gboolean only_plan = firewall_arguments(cmd->params).plan;
     FirewallImportParams params = firewall_import_params(cmd->params);
     g_autofree char *cluster = firewall_file_kind(paths->pdata[0]) == OF_CLUSTER
                                    ? text_file_read(paths->pdata[0], FILE_MAX, NULL)
@@ -555,9 +554,6 @@ static gboolean validate_firewall_files(const CommandContext *cmd, GPtrArray *pa
         g_autoptr(GError) failure = NULL;
         g_autoptr(json_t) answer =
             import_file(cmd, paths->pdata[i], params, &connection, &failure);
-        /* Go on if an older agent does not support the check. */
-        if (!answer && !only_plan && wire_error_is_unknown_parameter(failure, "check"))
-            continue;
         if (answer) {
             json_array_append(answers, answer);
             continue;

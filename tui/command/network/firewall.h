@@ -28,7 +28,7 @@ CommandFunction command_firewall_rules, command_firewall_show, command_firewall_
 /* Returns the session with that cluster node if it is reachable, else the command's own. */
 Connection *firewall_get_node_rpc_connection(const CommandContext *cmd, const char *node,
                                              GError **error);
-/* Returns TRUE if the node's firewall is enabled; FALSE also if unknown (an older agent). */
+/* Returns TRUE if the node's firewall is enabled; FALSE also if unknown. */
 gboolean firewall_is_enabled_on_node(const CommandContext *cmd, Connection *connection);
 /* A newly joined node gets the cluster's firewall rules, which nobody has confirmed for it.
  * Checks that it is still reachable, as after a rule change, and reports its firewall's state.

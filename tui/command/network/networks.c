@@ -260,5 +260,5 @@ gboolean command_network_test(const CommandContext *cmd, GError **error)
 
     if (!command_is_human_output(cmd))
         return command_print_result(cmd, checks);
-    return command_print_table(cmd, command_get_columns_for_compat_mode(cmd), checks);
+    return command_print_table(cmd, cmd->command->columns, checks);
 }

@@ -49,9 +49,8 @@ static json_t *collect_doctor_findings(const CommandContext *cmd, Report *report
             print_advice(cmd, answer);
         } else {
             WireErrorCode code = wire_error_code(failure);
-            if (code != WIRE_ERROR_METHOD)
-                report->failure_status = wire_error_exit_status(
-                    code == WIRE_ERROR_NOT_ALLOWED ? code : WIRE_ERROR_UNREACHABLE);
+            report->failure_status = wire_error_exit_status(
+                code == WIRE_ERROR_NOT_ALLOWED ? code : WIRE_ERROR_UNREACHABLE);
             answer = findings_from_node_error(
                 node->name ? node->name : connection_name(node->connection), failure);
         }

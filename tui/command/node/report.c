@@ -163,7 +163,6 @@ gboolean command_node_report(const CommandContext *cmd, GError **error)
     if (!connection)
         return FALSE;
 
-    /* A report is mostly saved to a file, and no script reads its tables by position. */
     output_set_wide();
     const gboolean is_human = command_is_human_output(cmd);
     if (is_human)

@@ -98,7 +98,7 @@ static json_t *plan_node_upgrade(const CommandContext *cmd, Connection *connecti
         return NULL;
 
     const NodeUpgradeResult pending = node_upgrade_result(plan);
-    reboot.no_ceph = options.no_ceph && pending.own_ceph; /* older agents know neither field */
+    reboot.no_ceph = options.no_ceph && pending.own_ceph;
     const gboolean reboots = g_strcmp0(options.reboot, "always") == 0 ||
                              (upgrade_allows_reboot(cmd) && pending.reboot_expected);
     const gboolean idle =

@@ -57,15 +57,9 @@ gboolean command_node_log(const CommandContext *cmd, GError **error)
                                "give only one of --follow and --until");
 
     Connection *connection = NULL;
-    g_autoptr(GError) failure = NULL;
-    g_autoptr(json_t) answer = command_call_method(cmd, &connection, &failure);
-    if (!answer && wire_error_code(failure) == WIRE_ERROR_METHOD)
-        return wire_fail(error, WIRE_ERROR_METHOD,
-                         "the agent of %s is too old for this: upgrade it, or use 'gantry node "
-                         "syslog'",
-                         connection_name(connection));
+    g_autoptr(json_t) answer = command_call_method(cmd, &connection, error);
     if (!answer)
-        return wire_pass(error, &failure);
+        return FALSE;
 
     const NodeJournalResult page = node_journal_result(answer);
     size_t count = json_array_size(page.entries);

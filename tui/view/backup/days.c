@@ -91,7 +91,7 @@ static Calendar calendar_read(const ListPage *page)
 
 /* ---- rows ---- */
 
-static Standing judge_guest(const Calendar *calendar, const ModelGuest *guest)
+static Standing judge_guest(const ModelGuest *guest)
 {
     char latest = '-';
     for (const char *day = guest->backup_days; day && *day; day++)
@@ -104,10 +104,7 @@ static Standing judge_guest(const Calendar *calendar, const ModelGuest *guest)
         return DAMAGED;
     if (guest->last_backup >= 0)
         return guest->last_backup ? SAVED : UNSAVED;
-
-    /* An agent before 0.4.0 reports only its tasks. */
-    const ModelTask *task = g_hash_table_lookup(calendar->tasks, guest);
-    return task && task->error ? FAILED : UNKNOWN;
+    return UNKNOWN;
 }
 
 /* last: the Julian day with which the week ends. */
@@ -168,7 +165,7 @@ static json_t *build_row(const Calendar *calendar, const ModelGuest *guest)
         json_object_set_new(row, "week", format_week(calendar, guest, calendar->today));
     }
 
-    const Standing standing = judge_guest(calendar, guest);
+    const Standing standing = judge_guest(guest);
     wire_set_integer(row, "standing", standing);
     describe_standing(row, guest, standing, g_hash_table_lookup(calendar->tasks, guest));
     return row;
@@ -189,7 +186,7 @@ static const ListColumn columns[] = {
 static int compare_guests(gconstpointer a, gconstpointer b, gpointer calendar)
 {
     const ModelGuest *x = *(ModelGuest *const *)a, *y = *(ModelGuest *const *)b;
-    const int order = (int)judge_guest(calendar, x) - (int)judge_guest(calendar, y);
+    const int order = (int)judge_guest(x) - (int)judge_guest(y);
     return order ? order : order_compare_text(x->name, y->name);
 }
 

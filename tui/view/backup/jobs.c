@@ -33,8 +33,7 @@ static void add_backup_job_row_fields(const ListPage *page, json_t *row)
 
 static void fill_backup_job_row(const ListPage *page, json_t *row)
 {
-    const char *of_node = wire_get_string(list_page_get_query_reply(page, 1), "backup", NULL);
-    const char *usual = wire_get_string(row, "destination", of_node); /* since 0.5.0 */
+    const char *usual = wire_get_string(row, "destination", NULL);
     add_backup_job_row_fields(page, row);
     if (usual && !wire_get_string(row, "storage", NULL))
         wire_set_string_printf(row, "storage", "(%s)", usual);
@@ -84,9 +83,7 @@ static void open_failed_task_log(ListPage *page, const json_t *row)
 }
 
 static const ListSource job_sources[] = {
-    {.method = "backup.jobs", .member = "jobs", .amend = fill_backup_job_row},
-    {.method = "storage.defaults", .optional = true},
-    {0}};
+    {.method = "backup.jobs", .member = "jobs", .amend = fill_backup_job_row}, {0}};
 
 static const ListColumn job_columns[] = {{"name", "Job"},
                                          {"when", "When"},

@@ -100,9 +100,8 @@ static void on_sites_listed(const json_t *result, const GError *error, gpointer 
     watched->call = NULL;
     wire_json_unref_and_set(&watched->sites, json_incref(json_object_get(result, "sites")));
 
-    /* An older agent has no sites, and a tenant sees none. */
-    const bool has_none = g_error_matches(error, WIRE_ERROR, WIRE_ERROR_METHOD) ||
-                          g_error_matches(error, WIRE_ERROR, WIRE_ERROR_NOT_ALLOWED);
+    /* A tenant sees no sites. */
+    const bool has_none = g_error_matches(error, WIRE_ERROR, WIRE_ERROR_NOT_ALLOWED);
     text_replace_with_copy(&watched->sites_trouble, error && !has_none ? error->message : NULL);
     on_changed(watched->view);
 }

@@ -11,7 +11,7 @@
 
 enum { DEADLINE = 15000 /* ms */, AGAIN = 30 /* s */, AWAY = 3 /* s */, JOB_NAME = 24 };
 
-/* An older node may reject a request; its data is then not shown. */
+/* A node may refuse a request; its data is then not shown. */
 static bool record_dashboard_query_result(DashboardData *facts, guint question,
                                           const GError *error)
 {

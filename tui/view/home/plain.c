@@ -1,9 +1,9 @@
-/* Prints the dashboard once, as plain text. Scripts read its lines, so it describes problems
- * itself instead of using model/issues.h. */
+/* Prints the dashboard once, as plain text. */
 #include "backend/base/text.h"
-#include "backend/wire/event_codes.h"
 #include "backend/wire/message.h"
+#include "tui/app/problem_feed.h"
 #include "tui/cluster/cluster.h"
+#include "tui/model/issues.h"
 #include "tui/model/task_text.h"
 #include "tui/model/units.h"
 #include "tui/screen/text.h"
@@ -15,11 +15,12 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { GUESTS = 20, TASKS = 10, ERRORS_MAX = 5, ERROR_AGE = 600 /* s */ };
+enum { GUESTS = 20, TASKS = 10 };
 
 typedef struct {
     GMainLoop *loop;
     Cluster *cluster;
+    bool is_late; /* the deadline has passed */
 } PlainDashboard;
 
 static void on_cluster_changed(Cluster *cluster, guint node, gpointer user)
@@ -40,9 +41,11 @@ static void decline_connection_prompt(Cluster *cluster, guint node, gpointer use
     }
 }
 
-static gboolean on_deadline(gpointer loop)
+static gboolean on_deadline(gpointer user)
 {
-    g_main_loop_quit(loop);
+    PlainDashboard *plain = user;
+    plain->is_late = true;
+    g_main_loop_quit(plain->loop);
     return G_SOURCE_CONTINUE; /* the caller removes the timer */
 }
 
@@ -102,101 +105,18 @@ static void print_table(const Model *model, ObjectKind kind, const char *columns
     }
 }
 
-G_GNUC_PRINTF(3, 4)
-static void add_problem(GPtrArray *problems, bool is_error, const char *format, ...)
+static void print_problems(const Model *model, const ProblemFeed *feed)
 {
-    g_autofree char *text = TEXT_FROM_ARGUMENTS(format);
-    g_ptr_array_add(problems, g_strconcat(is_error ? "ERROR " : "WARNING ", text, NULL));
-}
+    const IssueContext context = {.opened = wall_clock_seconds(),
+                                  .problems = problem_feed_get_lists(feed)};
+    g_autoptr(json_t) issues = issues_collect(model, &context, NULL);
 
-static bool has_driver_alarm(const Model *model, const ModelNode *node)
-{
-    PTR_EACH (const ModelAlarm, alarm, model_get_objects_of_kind(model, OBJECT_ALARM))
-        if (alarm->base.node == node->base.node && g_str_has_prefix(alarm->base.id, "driver/"))
-            return true;
-    return false;
-}
-
-static void add_node_problem(GPtrArray *problems, const Model *model, const ModelNode *node)
-{
-    const char *reason = model_node_why_disconnected(node);
-    bool down = node->connection == MODEL_CONNECTION_DOWN ||
-                node->connection == MODEL_CONNECTION_FAILED;
-    const char *age = UNITS_DURATION((double)(wire_now_unix_seconds() - node->heard));
-
-    if (down && node->heard > 0)
-        add_problem(problems, true, "node %s was lost %s ago: %s", node->name, age, reason);
-    else if (down)
-        add_problem(problems, true, "node %s is unreachable: %s", node->name, reason);
-    else if (model_node_is_unresponsive(node))
-        add_problem(problems, false, "node %s has been silent for %s: its metrics are stale",
-                    node->name, age);
-    else if (node->connection == MODEL_CONNECTION_UP && node->drivers &&
-             !has_driver_alarm(model, node))
-        add_problem(problems, false, "node %s: %s", node->name, node->drivers);
-}
-
-/* Checks whether the event marks the start of an alarm. An alarm is shown only while it lasts
- * (the agent's core/alarms.h). */
-static bool is_alarm_event(const Model *model, const ModelEvent *event)
-{
-    if (event->code)
-        return g_str_equal(event->code, EVENT_CODE_ALARM_RAISED);
-
-    /* It was logged before 0.4.0: look for the active alarm, or the event that ends it. */
-    PTR_EACH (const ModelAlarm, alarm, model_get_objects_of_kind(model, OBJECT_ALARM))
-        if (alarm->base.node == event->base.node &&
-            fabs((double)alarm->since - event->time) < 2)
-            return true;
-    PTR_EACH (const ModelEvent, end, model_get_objects_of_kind(model, OBJECT_EVENT))
-        if (end->base.node == event->base.node && end->time >= event->time && end->text &&
-            g_str_has_prefix(end->text, "over: ") &&
-            g_strcmp0(end->text + strlen("over: "), event->text) == 0)
-            return true;
-    return false;
-}
-
-/* Adds recent error events, even if the problem is over. */
-static void add_recent_error_events(GPtrArray *problems, const Model *model)
-{
-    const GPtrArray *events = model_get_objects_of_kind(model, OBJECT_EVENT);
-    double now = wall_clock_seconds();
-    guint added = 0;
-    for (guint i = events->len; i-- > 0 && added < ERRORS_MAX;) {
-        const ModelEvent *event = events->pdata[i];
-        const ModelNode *node = model_node_at(model, event->base.node);
-        if (g_strcmp0(event->severity, "error") != 0 || !(now - event->time < ERROR_AGE) ||
-            is_alarm_event(model, event))
+    JSON_EACH (issue, issues) {
+        if (!issue_is_error_or_warning(issue))
             continue;
 
-        const char *age = UNITS_DURATION(MAX(now - event->time, 0));
-        add_problem(problems, false, "%s: %s (%s ago)", node ? node->name : "?",
-                    event->text ? event->text : "-", age);
-        added++;
-    }
-}
-
-/* Prints lost nodes, unresponsive drivers, alarms and recent errors. Sorting the lines puts
- * ERROR before WARNING. */
-static void print_problems(const Model *model)
-{
-    g_autoptr(GPtrArray) problems = g_ptr_array_new_with_free_func(g_free);
-    double now = wall_clock_seconds();
-    PTR_EACH (const ModelNode, node, model_get_objects_of_kind(model, OBJECT_NODE))
-        add_node_problem(problems, model, node);
-    PTR_EACH (const ModelAlarm, alarm, model_get_objects_of_kind(model, OBJECT_ALARM)) {
-        const ModelNode *node = model_node_at(model, alarm->base.node);
-        const char *age = UNITS_DURATION(alarm->since > 0 ? now - (double)alarm->since : NAN);
-        add_problem(problems, g_strcmp0(alarm->severity, "error") == 0, "%s: %s (for %s)",
-                    node ? node->name : "?",
-                    alarm->text ? alarm->text : model_object_get_id(&alarm->base), age);
-    }
-    add_recent_error_events(problems, model);
-
-    g_ptr_array_sort(problems, wire_compare_strings);
-    PTR_EACH (const char, problem, problems) {
-        g_autofree char *clean = text_sanitize(problem);
-        printf("%s\n", clean);
+        g_autofree char *text = text_sanitize(wire_get_string(issue, "text", ""));
+        printf("%s %s\n", issue_has_severity(issue, "error") ? "ERROR" : "WARNING", text);
     }
 }
 
@@ -239,7 +159,7 @@ static void print_totals(const Cluster *cluster)
            UNITS_BYTES(totals.memory_used), UNITS_BYTES(totals.memory));
 }
 
-static void print_dashboard(const Cluster *cluster)
+static void print_dashboard(const Cluster *cluster, const ProblemFeed *feed)
 {
     const Model *model = cluster_get_inventory_model(cluster);
     const GPtrArray *guests = model_get_objects_of_kind(model, OBJECT_GUEST);
@@ -254,7 +174,7 @@ static void print_dashboard(const Cluster *cluster)
     g_ptr_array_sort(tasks, compare_newest_first);
 
     print_totals(cluster);
-    print_problems(model);
+    print_problems(model, feed);
     print_table(model, OBJECT_NODE, "name state cpu mem disk load guests boot",
                 model_get_objects_of_kind(model, OBJECT_NODE), G_MAXUINT);
     if (guests->len)
@@ -262,6 +182,17 @@ static void print_dashboard(const Cluster *cluster)
                     guests->len <= GUESTS ? guests : busiest, GUESTS);
     if (tasks->len)
         print_table(model, OBJECT_TASK, "created state what owner", tasks, TASKS);
+}
+
+/* Returns a feed that has the lists of the nodes that answered before the deadline. */
+static ProblemFeed *await_problems(const PlainDashboard *plain)
+{
+    ProblemFeed *feed = problem_feed_new(plain->cluster, NULL, NULL);
+    problem_feed_poll(feed);
+
+    while (!plain->is_late && problem_feed_is_asking(feed))
+        (void)g_main_context_iteration(NULL, TRUE);
+    return feed;
 }
 
 gboolean console_print_dashboard(const ConsoleOptions *options)
@@ -272,9 +203,11 @@ gboolean console_print_dashboard(const ConsoleOptions *options)
         PlainDashboard plain = {.loop = g_main_loop_new(NULL, FALSE)};
         plain.cluster =
             cluster_new(&options->clusters[i], options->ssh_config, FALSE, &events, &plain);
-        guint timer = g_timeout_add_seconds(CONSOLE_PLAIN_DEADLINE, on_deadline, plain.loop);
+        guint timer = g_timeout_add_seconds(CONSOLE_PLAIN_DEADLINE, on_deadline, &plain);
         if (!cluster_inventory_is_loaded(plain.cluster))
             g_main_loop_run(plain.loop);
+
+        ProblemFeed *feed = await_problems(&plain);
         (void)g_source_remove(timer);
 
         const ModelCounts counts =
@@ -282,8 +215,9 @@ gboolean console_print_dashboard(const ConsoleOptions *options)
         whole = whole && counts.nodes_ready == counts.nodes;
         if (i)
             printf("\n");
-        print_dashboard(plain.cluster);
+        print_dashboard(plain.cluster, feed);
 
+        problem_feed_free(feed);
         cluster_free(g_steal_pointer(&plain.cluster));
         g_main_loop_unref(plain.loop);
     }

@@ -37,8 +37,7 @@ typedef struct {
     char *trouble;       /* why there is no recovery plan, or the plan's warning */
     const char *partial; /* that parameter of guest.recover; static, or NULL */
     bool planned;
-    bool as_copies;   /* restored guests do not replace their originals */
-    bool unsupported; /* the queried agent can recover guests, but is too old to plan it */
+    bool as_copies; /* restored guests do not replace their originals */
     char enter[48];
     const char *keys[DIALOG_KEYS_MAX];
 } Recovery;
@@ -123,7 +122,7 @@ static void finish_recovery_planning(Recovery *self, bool planned, const char *p
 {
     text_replace_with_copy(&self->trouble, problem);
     self->planned = planned;
-    if (!planned && !self->unsupported)
+    if (!planned)
         self->due = g_get_monotonic_time() + (gint64)RETRY * G_USEC_PER_SEC;
     console_queue_redraw(self->console);
 }
@@ -154,14 +153,6 @@ static void on_recovery_planning_started(const json_t *result, const GError *err
     Recovery *self = user;
     self->ask = NULL;
 
-    /* A cluster with a node of an older release can only restore copies. */
-    if (!self->as_copies && g_error_matches(error, WIRE_ERROR, WIRE_ERROR_PARAMS)) {
-        self->as_copies = true;
-        self->due = 0;
-        return;
-    }
-
-    self->unsupported = error && wire_error_code(error) == WIRE_ERROR_PARAMS;
     if (error)
         finish_recovery_planning(self, false, error->message);
     else
@@ -451,9 +442,8 @@ static json_t *build_params_to_recover_guests(const Recovery *self, GString *tex
 static void begin_recovering_selected_guests(const Recovery *self, const ModelNode *node)
 {
     g_autoptr(GString) losses = g_string_new(NULL);
-    g_autoptr(json_t) params =
-        self->unsupported ? json_object() : build_params_to_recover_guests(self, losses);
-    if (!self->unsupported && !losses->len)
+    g_autoptr(json_t) params = build_params_to_recover_guests(self, losses);
+    if (!losses->len)
         console_notify(self->console, ROLE_WARNING, "Nothing to recover: %s",
                        self->planned ? "no guest is ticked" : "there is no plan yet");
     else
@@ -554,8 +544,7 @@ static const char *const *recovery_view_get_key_hints(gpointer data)
     const char *partial = skips_partial_backups(self) ? "use partial" : "skip partial";
     return dialog_drop_empty_key_hints(
         self->keys,
-        (const char *[]){count || self->unsupported ? "Enter" : "",
-                         count ? self->enter : "recover all",
+        (const char *[]){count ? "Enter" : "", self->enter,
                          has_partial_backups(self) ? "p" : "", partial, "Space", "tick", "w",
                          "why", "R", "replan", "Tab", "the node", NULL});
 }

@@ -21,7 +21,6 @@ typedef struct {
     InventoryRef subject; /* its `what` names the systemd unit to filter by at first */
     json_t *filter;       /* parameters of node.journal */
     char *cursor;         /* journal cursor; NULL: the next reply replaces the whole text */
-    gboolean is_old;      /* the agent has only node.syslog */
     gboolean is_cut;      /* older matching entries exist */
     Pager *pager;
     ClusterCall *ask;
@@ -45,10 +44,6 @@ static void on_log_entries(const json_t *result, const GError *error, gpointer u
     g_clear_pointer(&view->trouble, g_free);
     console_queue_redraw(view->console);
 
-    if (error && wire_error_code(error) == WIRE_ERROR_METHOD && !view->is_old) {
-        view->is_old = TRUE;
-        return;
-    }
     if (error || !wire_get_string(result, "cursor", NULL))
         view->due = g_get_monotonic_time() + (gint64)AGAIN * G_USEC_PER_SEC;
     if (error) {
@@ -60,10 +55,8 @@ static void on_log_entries(const json_t *result, const GError *error, gpointer u
         pager_set_text(view->pager, "");
         view->is_cut = wire_get_boolean(result, "more", FALSE);
     }
-    JSON_EACH (entry, json_object_get(result, view->is_old ? "lines" : "entries"))
-        pager_add_line(view->pager,
-                       json_is_string(entry) ? json_string_value(entry)
-                                             : wire_get_string(entry, "line", ""),
+    JSON_EACH (entry, json_object_get(result, "entries"))
+        pager_add_line(view->pager, wire_get_string(entry, "line", ""),
                        &(PagerStyle){.role = (guint8)style_for_log_priority(entry), .hang = 2});
     text_replace_with_copy(&view->cursor, wire_get_string(result, "cursor", NULL));
 }
@@ -78,8 +71,7 @@ static void poll_log_if_due(gpointer data)
     wire_set_integer(params, "lines", LINES);
     wire_set_nonempty_string(params, "after", view->cursor);
     view->ask = cluster_call(console_current_cluster(view->console), view->subject.node,
-                             view->is_old ? "node.syslog" : "node.journal", params, DEADLINE,
-                             on_log_entries, view);
+                             "node.journal", params, DEADLINE, on_log_entries, view);
 }
 
 static gpointer log_view_open(Console *console, const InventoryRef *subject)

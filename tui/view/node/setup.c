@@ -6,7 +6,6 @@
 
 #include "backend/net/private_bridge.h"
 #include "backend/wire/params/results.h"
-#include "backend/wire/release/features.h"
 #include "tui/view/views.h"
 
 enum { SOURCE_SETUP, SOURCE_NETWORK, SOURCE_DISKS };
@@ -426,14 +425,8 @@ static void pick_interface_and_run_action(ListPage *page, const char *name)
 
 static void begin_network_change_action(ListPage *page, const json_t *row)
 {
-    const InventoryRef *subject = list_page_get_inventory_ref(page);
-    const ModelNode *node = model_node_at(list_page_get_inventory_model(page), subject->node);
-
-    /* An older agent can only change one interface at a time. */
-    if (node && node->agent && !feature_is_in_release(FEATURE_NETWORK_SETUP, node->agent))
-        pick_interface_and_run_action(page, "network.set");
-    else
-        console_open_view(list_page_get_console(page), &view_management, subject);
+    console_open_view(list_page_get_console(page), &view_management,
+                      list_page_get_inventory_ref(page));
 }
 
 static void create_bridge(ListPage *page, const json_t *row)
