@@ -4,7 +4,7 @@ from contextlib import contextmanager
 
 import lib
 from console_steps import fill, form, show_more, submit
-from lib import check, holds, proves, same
+from lib import check, proves, same
 from terminal import Terminal
 
 # Nothing listens at this port of the lab's node.

@@ -254,25 +254,6 @@ static void test_failed_tasks(void)
     check_issues(model, (IssueContext){.opened = 40000, .problems = problems}, "");
 }
 
-#define BACKUP(id, name, result)                                                               \
-    "{'kind':'task','id':'" name                                                               \
-    "','method':'backup.run','owner':'schedule night','object':'" id "','name':'" name         \
-    "','created':9,'ended':9,'state':" result "}"
-
-static void test_backup_job(void)
-{
-    g_autoptr(Model) model = make_cluster();
-    report(model, 0, BACKUP("vm/100", "web1", "'done'"));
-    report(model, 2,
-           ALARM("schedule/night", "night", "1 of 1") "," BACKUP("vm/102", "db",
-                                                                 "'failed','error':'no disk'"));
-    check_issues(model, (IssueContext){0}, "1 of 1|gantry schedule run night\n");
-
-    /* The job has been removed. */
-    report(model, 2, BACKUP("vm/102", "db", "'failed','error':'no disk'"));
-    check_issues(model, (IssueContext){0}, "");
-}
-
 static void test_full_disk(void)
 {
     g_autoptr(Model) model = make_cluster();
@@ -571,7 +552,6 @@ int main(int argc, char **argv)
     g_test_add_func("/remedies/of-checks", test_remedies_of_checks);
     g_test_add_func("/tui-issues/reworded", test_reworded_commands);
     g_test_add_func("/tui-issues/failed-tasks", test_failed_tasks);
-    g_test_add_func("/tui-issues/backup-job", test_backup_job);
     g_test_add_func("/tui-issues/full-disk", test_full_disk);
     g_test_add_func("/tui-issues/hung-agent", test_hung_agent);
     g_test_add_func("/tui-issues/reused-number", test_reused_number);

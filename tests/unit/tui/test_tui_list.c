@@ -94,7 +94,8 @@ static const struct {
     {"problem.list task.dismiss task.seen", "Home's list of problems calls it"},
     {"guest.console guest.shell", "c and S open a pane"},
     {"guest.media guest.fields network.list node.keys node.zones storage.scan guest.place "
-     "guest.place_new guest.devices guest.pending disk.scan node.keyboards guest.image_volumes",
+     "guest.place_new guest.devices guest.pending disk.scan node.keyboards guest.image_volumes "
+     "storage.defaults",
      "a form or a plan asks it what there is to choose from"},
     {"guest.clone_plan backup.restore_plan firewall.prepare firewall.trace guest.plan "
      "network.plan guest.set_plan change.effects "
