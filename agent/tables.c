@@ -14,7 +14,6 @@
 #include "agent/storage/catalog.h"
 #include "agent/vnet/documents.h"
 #include "backend/ceph/downtime.h"
-#include "backend/wire/compat.h"
 
 /* One line for each file that defines handlers_NAME[]. */
 #define HANDLERS(TABLE)                                                                        \
@@ -178,7 +177,6 @@ static void add_agent_config_to_task_settings(const Agent *agent, json_t *settin
 
     json_object_set_new(settings, "storages", storage_catalog_build(agent));
     json_object_set_new(settings, "mappings", mappings_for_this_node(agent));
-    json_object_set_new(settings, "compat", json_string(compat_get_emulated_release()));
     wire_set_boolean(settings, "debug", log_is_debugging());
     wire_set_integer(settings, "move_link",
                      cluster_settings_get_integer(agent->store, "move_link"));

@@ -35,7 +35,6 @@
 #include "backend/guest/backup/backup.h"
 #include "backend/guest/backup/restore.h"
 #include "backend/ha/gate_files.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
 #include "backend/wire/recovery_plan.h"
@@ -248,12 +247,11 @@ void backup_restore_begin(Request *request, const BackedUpGuest *saved)
     const Agent *agent = request->agent;
     const GuestSpec *spec = saved->spec;
     const BackupRestoreParams options = backup_restore_params(request->params);
-    const gboolean as_copy = compat_emulates(COMPAT_RESTORE_IDENTITY);
-    const gboolean unique = options.unique || !WIRE_OR(options, same_macs, !as_copy);
+    const gboolean unique = options.unique || !WIRE_OR(options, same_macs, TRUE);
     g_autoptr(json_t) guests = guest_table_list_cluster_guests(agent->guests, NULL),
                       document = build_guest_metadata_from_backup(saved);
     g_autofree char *uuid = g_ascii_strdown(spec->uuid ? spec->uuid : "", -1);
-    const gboolean keeps_uuid = !as_copy && !unique && g_uuid_string_is_valid(uuid) &&
+    const gboolean keeps_uuid = !unique && g_uuid_string_is_valid(uuid) &&
                                 !wire_array_find(guests, "native", uuid) &&
                                 !any_guest_definition_contains(agent->store, uuid);
     gboolean keeps_macs = !unique;
@@ -270,7 +268,7 @@ void backup_restore_begin(Request *request, const BackedUpGuest *saved)
     const json_t *original = wire_array_find(guests, "name", spec->name);
     g_autofree char *copy = g_strconcat(spec->name, RECOVERY_COPY_SUFFIX, NULL);
     RestoreExtras extras = {.type = guest_kind_name(spec->kind),
-                            .preferred_number = as_copy ? 0 : choose_guest_number(agent, saved),
+                            .preferred_number = choose_guest_number(agent, saved),
                             .document = document};
     /* Keep the UUID if it is free. For a VM it is the native identifier; a container's native
      * identifier is its directory. */
@@ -318,8 +316,6 @@ static gboolean check_restore_over_guest(TaskStart *start, GError **error)
             error, WIRE_ERROR_STATE, "live",
             "%s is a template, which cannot be started: restore it without --live",
             guest->summary->name);
-    if (params.live && !live_restore_check_cluster(start->agent, guest->id, error))
-        return FALSE;
     return guest_check_unprotected(start->agent, guest->id, "can't be restored over", error);
 }
 
@@ -762,8 +758,6 @@ static gboolean restore_guest(const TaskRequest *request, gboolean plan, const J
     const GuestDiskSpec *seed = guest_spec_find_cloud_init_disk(source->spec);
     const gboolean lacks_seed =
         seed && !restore_source_get_disk_file_name(source, seed) && !params.disks.count;
-    const gboolean as_0_2 = params.over && !params.site_guest && !params.given.old_settings &&
-                            compat_emulates(COMPAT_OLD_SETTINGS);
     const GuestRestore restore = {.settings = &task.creation.settings,
                                   .source = source,
                                   .native = request->native,
@@ -773,9 +767,8 @@ static gboolean restore_guest(const TaskRequest *request, gboolean plan, const J
                                   .over = params.over != NULL,
                                   .disks = params.disks,
                                   .same_macs = params.same_macs,
-                                  .old_settings = params.old_settings || as_0_2,
+                                  .old_settings = params.old_settings,
                                   .returns = params.over && params.site_guest,
-                                  .as_0_2 = as_0_2,
                                   .plan = plan,
                                   .trusted = params.trust,
                                   .salvage = params.salvage,

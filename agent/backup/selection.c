@@ -3,7 +3,6 @@
 #include "agent/core/test_guests.h"
 #include "agent/store/sites.h"
 #include "backend/base/text.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/params/results.h"
 
 #include <string.h>
@@ -120,9 +119,6 @@ static void append_filters_matching_no_guest(GString *text, const char *noun, Wi
 char *backup_selection_find_error(const BackupAllParams *params, const json_t *guests,
                                   const char *node)
 {
-    if (compat_emulates(COMPAT_STALE_SELECTION))
-        return NULL;
-
     g_autoptr(GString) missing = g_string_new(NULL);
     append_filters_matching_no_guest(missing, "", params->guests, name_matches, guests, node);
     if (missing->len)
@@ -143,9 +139,6 @@ char *backup_selection_find_error(const BackupAllParams *params, const json_t *g
 char *backup_selection_describe_unmatched(const BackupAllParams *params, const json_t *guests)
 {
     GString *text = g_string_new(NULL);
-    if (compat_emulates(COMPAT_STALE_SELECTION))
-        append_filters_matching_no_guest(text, "name ", params->guests, name_matches, guests,
-                                         NULL);
     append_filters_matching_no_guest(text, "tag ", params->tags, has_tag, guests, NULL);
     append_filters_matching_no_guest(text, "pool ", params->pools, is_in_resource_pool, guests,
                                      NULL);

@@ -19,8 +19,7 @@ const char *backup_selection_find_unknown_guest(const BackupAllParams *params,
                                                 const json_t *guests);
 /* Checks the selection against the cluster's guests. Returns a message if it names a guest that
  * does not exist or is not on `node` (NULL: any), or if its filters match no guest. Returns
- * NULL if it is valid, or if COMPAT_STALE_SELECTION applies;
- * backup_selection_describe_unmatched() then names such guests. The caller frees the result. */
+ * NULL if it is valid. The caller frees the result. */
 char *backup_selection_find_error(const BackupAllParams *params, const json_t *guests,
                                   const char *node);
 /* Returns the entries of "tags", "pools" and "except" that match no guest, as in "tag prdo,

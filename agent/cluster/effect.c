@@ -1,7 +1,6 @@
 #include "agent/cluster/effect.h"
 
 #include "agent/cluster/cluster.h"
-#include "agent/cluster/nodes.h"
 #include "agent/peer/session.h"
 #include "agent/store/document.h"
 #include "agent/store/guest_record.h"
@@ -62,13 +61,9 @@ static gboolean can_ask_peer(const Agent *agent, const char *node)
 {
     if (!*node || !cluster_manager_corosync_conf(agent->cluster))
         return FALSE;
-    if (g_hash_table_contains(cluster_manager_lost_nodes(agent->cluster), node) ||
-        cluster_manager_node_has_left(agent->cluster, node))
+    if (g_hash_table_contains(cluster_manager_lost_nodes(agent->cluster), node))
         return FALSE;
-
-    g_autofree char *older =
-        cluster_nodes_find_lacking(agent->store, FEATURE_ANSWERS_IN_EFFECT, node);
-    return !older;
+    return !cluster_manager_node_has_left(agent->cluster, node);
 }
 
 void cluster_effect_await(Agent *agent, const char *node, const char *effect, const char *guest,

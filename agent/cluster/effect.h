@@ -1,7 +1,7 @@
 /* cluster/effect - waits until a node has acted on a change of the store.
  *
  * The change is stored by then, so a node that is slow or silent causes a warning, not an
- * error. Nodes that are lost, or older than 0.5.0, are not asked. session/effect.c answers. */
+ * error. Nodes that are lost are not asked. session/effect.c answers. */
 #pragma once
 
 #include "agent/rpc/request.h"

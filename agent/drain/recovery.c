@@ -6,15 +6,12 @@
 #include "agent/task/agent_call.h"
 #include "backend/base/error.h"
 #include "backend/base/text.h"
-#include "backend/base/wait.h"
 #include "backend/placement/answer.h"
 #include "backend/wire/params/backup.h"
 #include "backend/wire/params/guest.h"
 #include "backend/wire/params/results.h"
 #include "backend/wire/recovery_plan.h"
 #include "backend/wire/task.h"
-
-enum { STORE_SECONDS = 60, POLL_US = 200000 };
 
 typedef struct {
     const Drain *drain;
@@ -277,46 +274,15 @@ gboolean drain_plan_lost_guest_recovery(Drain *drain, GError **error)
 
 /* ---- restoring ---- */
 
-static Waiter waiter_for_older_node(const Drain *drain, const char *node)
-{
-    const int seconds = task_node_answers_early(drain->request, node) ? STORE_SECONDS : 0;
-    return waiter_with_retry_timeout(NULL, seconds, POLL_US);
-}
-
 static gboolean supersede_original(Drain *drain, const RecoveryRow *row, const char *copy,
                                    GError **error)
 {
     const RecoverySupersedeParams params = {
         .guest = row->guest, .copy = copy, .replace = recovery_replaces_original(row)};
-    Waiter waiter = waiter_for_older_node(drain, row->node);
-
-    for (;;) {
-        g_autoptr(GError) failure = NULL;
-        g_autoptr(json_t) done =
-            drain_send_rpc_to_node(drain, drain->own, "recovery.supersede",
-                                   recovery_supersede_params_json(&params), NULL, &failure);
-        if (done)
-            return TRUE;
-        if (wire_error_code(failure) != WIRE_ERROR_BUSY || !wait_before_retry(&waiter))
-            return wire_pass(error, &failure);
-    }
-}
-
-/* Returns the result of guest.show, once the restored guest has the original's number. */
-static json_t *await_renumbering(const Drain *drain, const RecoveryRow *row, GError **error)
-{
-    const GuestShowParams params = {.guest = row->guest, .brief = true};
-    Waiter waiter = waiter_for_older_node(drain, row->node);
-
-    for (;;) {
-        g_autoptr(GError) failure = NULL;
-        json_t *shown = task_call_node(drain->request, row->node, "guest.show",
-                                       guest_show_params_json(&params), &failure);
-        if (shown)
-            return shown;
-        if (!wait_before_retry(&waiter))
-            return wire_pass_null(error, &failure);
-    }
+    g_autoptr(json_t) done =
+        drain_send_rpc_to_node(drain, drain->own, "recovery.supersede",
+                               recovery_supersede_params_json(&params), NULL, error);
+    return done != NULL;
 }
 
 /* A start order comes with the number. libvirt's flag is known only from the backup. */
@@ -344,7 +310,9 @@ static gboolean restore_autostart(const Drain *drain, const RecoveryRow *row, GE
 static gboolean complete_replacement(const Drain *drain, const RecoveryRow *row,
                                      const char *original, GError **error)
 {
-    g_autoptr(json_t) shown = await_renumbering(drain, row, error);
+    const GuestShowParams params = {.guest = row->guest, .brief = true};
+    g_autoptr(json_t) shown = task_call_node(drain->request, row->node, "guest.show",
+                                             guest_show_params_json(&params), error);
     if (!shown)
         return FALSE;
 

@@ -199,8 +199,6 @@ static void check_snapshots_migrate(const AbilitiesQuery *query, const GArray *d
     ARRAY_EACH (const Disk, disk, disks)
         if (is_replicated(query, disk))
             (void)outgoing_check_snapshots_reach_replica(&disk->volume, verdict);
-    STRINGS_EACH (node, query->duties.older_replicas)
-        outgoing_refuse_snapshots_to_older_replica(node, verdict);
 }
 
 /* Neither a failover nor a migration takes a medium along, so one rule finds those at fault. */

@@ -8,12 +8,11 @@
  *
  * backups: by job, a BackupDuty. snapshots: by job, whether its snapshots are expendable.
  * replicas: their nodes. unplaced: why high availability finds no other node, if that was
- * asked. storages_gone: those that the guest's node would lose. older_replicas: those whose
- * release takes no snapshots from a migration. */
+ * asked. storages_gone: those that the guest's node would lose. */
 /* clang-format off */
 #define GUEST_DUTIES(X)                                                                        \
     X(JSON, backups) X(JSON, snapshots) X(STRINGS, replicas) X(BOOLEAN, ha)                    \
-    X(STRING, unplaced) X(STRINGS, storages_gone) X(STRINGS, older_replicas)
+    X(STRING, unplaced) X(STRINGS, storages_gone)
 /* clang-format on */
 WIRE_STRUCT(GuestDuties, guest_duties, GUEST_DUTIES)
 

@@ -3,7 +3,6 @@
 #include "agent/backup/job/jobs.h"
 #include "agent/backup/selection.h"
 #include "agent/backup/storage.h"
-#include "agent/cluster/nodes.h"
 #include "agent/ha/manager/private.h"
 #include "agent/ha/placement/rules.h"
 #include "agent/replication/document.h"
@@ -204,18 +203,6 @@ static json_t *list_replicas(const DutiesView *view, int number)
     return nodes;
 }
 
-static json_t *list_older_replicas(const DutiesView *view, const json_t *replicas)
-{
-    json_t *nodes = json_array();
-    STRINGS_EACH (node, wire_strings_from_json(replicas)) {
-        g_autofree char *older =
-            cluster_nodes_find_lacking(view->agent->store, FEATURE_SNAPSHOTS_TO_REPLICA, node);
-        if (older)
-            wire_array_add(nodes, node);
-    }
-    return nodes;
-}
-
 /* Returns why no other node could take the guest (g_free), or NULL. */
 static char *find_placement_obstacle(const DutiesView *view, int number)
 {
@@ -245,12 +232,10 @@ json_t *duties_of_guest(const DutiesView *view, const json_t *item)
         unplaced = find_placement_obstacle(view, number);
 
     g_autoptr(json_t) replicas = list_replicas(view, number);
-    g_autoptr(json_t) older = list_older_replicas(view, replicas);
     g_autoptr(json_t) gone = list_storages_gone(view, guest.node);
     return guest_duties_json(&(GuestDuties){.backups = backups,
                                             .snapshots = snapshots,
                                             .replicas = wire_strings_from_json(replicas),
-                                            .older_replicas = wire_strings_from_json(older),
                                             .ha = ha != NULL,
                                             .unplaced = unplaced,
                                             .storages_gone = wire_strings_from_json(gone)});

@@ -1,6 +1,5 @@
 #include "agent/effects/effects.h"
 
-#include "agent/cluster/nodes.h"
 #include "agent/effects/compare.h"
 #include "agent/effects/duties.h"
 #include "agent/effects/examine.h"
@@ -182,10 +181,6 @@ static gboolean check_peer_can_answer(const Agent *agent, const char *node, GErr
 {
     if (ha_node_is_lost(agent->ha, node))
         return wire_fail(error, WIRE_ERROR_UNREACHABLE, "%s is offline", node);
-
-    g_autofree char *older = cluster_nodes_find_lacking(agent->store, FEATURE_EFFECTS, node);
-    if (older)
-        return wire_fail(error, WIRE_ERROR_STATE, "%s needs Gantry 0.5.0 to tell", node);
     return TRUE;
 }
 

@@ -4,7 +4,6 @@
 #include "agent/firewall/methods.h"
 
 #include "agent/cluster/cluster.h"
-#include "agent/cluster/nodes.h"
 #include "agent/firewall/child.h"
 #include "agent/firewall/firewall.h"
 #include "agent/firewall/lockout.h"
@@ -152,22 +151,12 @@ static gboolean check_can_enable_firewall(const Change *change, const FirewallEd
         !firewall_option_is_on(edit->file, scope, "enable"))
         return TRUE;
 
-    g_autofree char *older =
-        cluster_nodes_find_lacking(change->request->agent->store, FEATURE_FIREWALL, NULL);
-    g_autofree char *reason = NULL;
-    if (older)
-        reason =
-            g_strdup_printf("%s has an older Gantry, which would filter neither itself nor the "
-                            "guests that migrate there: upgrade it first",
-                            older);
-    else if (change->probe_error)
-        reason = g_strdup_printf("%s cannot be filtered: %s", change->target.id,
-                                 change->probe_error->message);
-    if (!reason)
+    if (!change->probe_error)
         return TRUE;
 
-    const WireErrorCode code = older ? WIRE_ERROR_VERSION : WIRE_ERROR_UNAVAILABLE;
-    return refuse_edit_or_warn_if_lenient(edit, code, reason, error);
+    g_autofree char *reason = g_strdup_printf("%s cannot be filtered: %s", change->target.id,
+                                              change->probe_error->message);
+    return refuse_edit_or_warn_if_lenient(edit, WIRE_ERROR_UNAVAILABLE, reason, error);
 }
 
 /* ---- trials: rules that await confirmation ---- */

@@ -290,16 +290,6 @@ static void hide_secrets(json_t *fields, gboolean is_admin, gboolean is_guest_ad
         json_object_set_new(fields, "password", json_string(GUEST_PASSWORD_HIDDEN));
 }
 
-/* Guests had these settings before they became options. Scripts read the fields as rows, and
- * must get the same ones for the same guest; guest.spec has them all. */
-static void hide_fields_of_spec(json_t *fields)
-{
-    g_autoptr(json_t) all = json_copy(fields);
-    JSON_MEMBERS (name, unused, all)
-        if (text_is_any(guest_field_base_name(name), "aio", "queues"))
-            (void)json_object_del(fields, name);
-}
-
 static gpointer read_guest_fields_in_worker(gpointer data, GError **error)
 {
     const GuestQuery *query = data;
@@ -316,8 +306,6 @@ static gpointer read_guest_fields_in_worker(gpointer data, GError **error)
     json_t *pending = guest_fields_diff(running, saved, FALSE);
     hide_secrets(fields, query->is_admin, query->is_guest_admin);
     hide_secrets(pending, query->is_admin, query->is_guest_admin);
-    hide_fields_of_spec(fields);
-    hide_fields_of_spec(pending);
     return json_pack("{s:O,s:o}", "fields", fields, "pending", pending);
 }
 

@@ -2,7 +2,6 @@
  * guest the lists of snapshots and backups. One that fails or is late becomes a gap in the
  * reply. */
 #include "agent/cluster/cluster.h"
-#include "agent/cluster/nodes.h"
 #include "agent/guest/inventory/guests_private.h"
 #include "agent/guest/inventory/remote.h"
 #include "agent/guest/timeline/merge.h"
@@ -237,13 +236,6 @@ static void ask_peer(Collection *collection, const char *node,
 
     if (is_agent_silent(agent->cluster, node)) {
         add_gap(collection, name, "its agent does not answer");
-        return;
-    }
-
-    g_autofree char *older =
-        cluster_nodes_find_lacking(agent->store, FEATURE_GUEST_HISTORY, node);
-    if (older) {
-        add_gap(collection, name, "Gantry before 0.4.0 keeps no history");
         return;
     }
 

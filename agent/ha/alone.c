@@ -192,7 +192,6 @@ void ha_update_sole_voter_and_lease(HaManager *manager)
 {
     const Agent *agent = manager->agent;
     const Standing reported = standing(keeper_reply(manager->answer).standing);
-    /* An HA keeper process of version 0.1.0 does not report its lease status. */
     if (!reported.version || manager->alone.is_writing || manager->alone.grant ||
         !ha_manager_store_is_current(manager))
         return;

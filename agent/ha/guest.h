@@ -11,8 +11,8 @@
  * the nodes that lack something it needs. Every write is conditional on the revision that was
  * read; backend/ha/SAFETY.md depends on that.
  *
- * The keys on the third line are written by the guest's node. Version 0.1.0 drops them when it
- * writes, so safety must not depend on them. Unknown keys are preserved, as are "comment" and
+ * The keys on the third line are written by the guest's node. A stored document may lack
+ * them, so safety must not depend on them. Unknown keys are preserved, as are "comment" and
  * "stated" from ha.set, which are only in `stored` and affect no decision. */
 #pragma once
 

@@ -14,8 +14,8 @@
     X(STRING, device) X(STRINGS, devices)
 WIRE_STRUCT(KeeperRequest, keeper_request, KEEPER_REQUEST)
 #define KEEPER_MEMBERS(X)                                                                      \
-    X(INTEGER, version) X(INTEGER, port) X(INTEGER, lease) X(INTEGER, longest) X(TEXT, own)    \
-    X(TEXT, authkey) X(STRING, watchdog) X(BOOLEAN, pair) X(JSON, nodes)
+    X(INTEGER, version) X(INTEGER, port) X(TEXT, own) X(TEXT, authkey)                         \
+    X(STRING, watchdog) X(BOOLEAN, pair) X(JSON, nodes)
 WIRE_STRUCT(KeeperMembers, keeper_members, KEEPER_MEMBERS)
 #define KEEPER_NODE(X) X(INTEGER, id) X(TEXT, name) X(JSON, addresses)
 WIRE_STRUCT(KeeperNode, keeper_node, KEEPER_NODE)

@@ -7,7 +7,6 @@
 #include "backend/base/text.h"
 #include "backend/corosync/files.h"
 #include "backend/corosync/quorum_device.h"
-#include "backend/ha/keeper.h"
 #include "backend/peer/ring.h"
 #include "backend/wire/message.h"
 
@@ -44,19 +43,6 @@ static json_t *cluster_member_to_json(const PeerMember *member)
                      addresses);
 }
 
-/* Keeps the lease time that the keeper (the HA watchdog process) was first given. A version
- * 0.1.0 keeper would apply a new time to the lease it already holds, and so outlive that
- * lease. */
-static void reuse_initial_ha_lease_duration(json_t *members)
-{
-    g_autoptr(json_t) told = json_load_file(KEEPER_TOLD, 0, NULL);
-    gint64 seconds = keeper_members(keeper_request(told).members).lease;
-    if (!seconds)
-        return;
-    wire_set_integer(members, "lease", seconds);
-    wire_set_integer(members, "longest", seconds);
-}
-
 static gpointer build_member_list_with_authkey(gpointer data, GError **error)
 {
     const MembersQuery *query = data;
@@ -84,7 +70,6 @@ static gpointer build_member_list_with_authkey(gpointer data, GError **error)
     PTR_EACH (const PeerMember, member, ring)
         if (member->error)
             wire_set_string(members, UNRESOLVED, member->error);
-    reuse_initial_ha_lease_duration(members);
     return members;
 }
 
@@ -148,10 +133,9 @@ void ha_members_reload_if_changed(HaManager *manager)
     if (is_retry)
         replace_hostnames_with_addresses(query->nodes, manager->members);
     query->members =
-        json_pack("{s:I,s:s,s:i,s:i,s:i,s:s?,s:b}", "version", (json_int_t)version, "own",
-                  agent->node, "port", (int)config->cluster_port + 1, "lease",
-                  (int)config->ha_lease, "longest", (int)config->ha_lease, "watchdog",
-                  config->ha_watchdog, "pair", corosync_conf_is_pair_with_qdevice(conf));
+        json_pack("{s:I,s:s,s:i,s:s?,s:b}", "version", (json_int_t)version, "own", agent->node,
+                  "port", (int)config->cluster_port + 1, "watchdog", config->ha_watchdog,
+                  "pair", corosync_conf_is_pair_with_qdevice(conf));
 
     worker_submit(agent->workers, &(WorkerJob){.key = is_retry ? "unresolved addresses"
                                                                : "addresses of the cluster",

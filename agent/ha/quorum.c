@@ -223,8 +223,7 @@ gboolean ha_quorum_store_definition(const char *native, gconstpointer task, GErr
         g_autoptr(json_t) answer =
             task_call_agent(request, "ha.store", ha_store_params_json(&params), &failure);
 
-        /* During an upgrade, the agent may be older than its task. */
-        if (answer || wire_error_code(failure) == WIRE_ERROR_METHOD)
+        if (answer)
             return TRUE;
     } while (wait_before_retry(&waiter));
 

@@ -1,7 +1,6 @@
 #include "agent/local/task_info.h"
 
 #include "agent/local/task_reason.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/method.h"
 #include "backend/wire/reason.h"
 #include "backend/wire/struct.h"
@@ -145,13 +144,7 @@ static json_t *task_params_without_secrets(const TaskInfo *info)
 
 static const char *error_code_name(const TaskInfo *info)
 {
-    if (!info->error)
-        return NULL;
-
-    /* 0.2.0 showed no code. This is the only one that changes the API's HTTP status. */
-    if (info->code == WIRE_ERROR_NOT_ALLOWED && compat_emulates(COMPAT_ERROR_CODES))
-        return wire_error_name(WIRE_ERROR_FAILED);
-    return wire_error_name(info->code);
+    return info->error ? wire_error_name(info->code) : NULL;
 }
 
 static json_t *result_without_reason(const TaskInfo *info)

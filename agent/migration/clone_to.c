@@ -9,11 +9,10 @@
 #include "agent/task/agent_call.h"
 #include "agent/task/start.h"
 #include "backend/base/error.h"
-#include "backend/base/wait.h"
 #include "backend/storage/drivers/files.h"
 #include "backend/wire/params/guest.h"
 
-enum { CLAIM_TRIES = 120, CLAIM_PAUSE = 500000 /* microseconds */, SILENCE_SECONDS = 60 };
+enum { SILENCE_SECONDS = 60 };
 
 #define MADE(X) X(STRING, task) X(STRING, guest) X(STRING, node)
 WIRE_STRUCT(Made, made_from, MADE)
@@ -64,22 +63,13 @@ static gboolean run_subtask(const TaskRequest *request, gint64 since, const char
     return done;
 }
 
-/* Starts the clone on the target. An older one reports busy until the cluster records it as
- * the guest's owner. */
 static gboolean start_clone_on_target_node(const MigrationPeer *route, const char *guest,
                                            GError **error)
 {
-    g_autoptr(json_t) answer = NULL;
-    const guint tries = task_node_answers_early(route->request, route->node) ? CLAIM_TRIES : 1;
-    Waiter waiter = waiter_with_max_attempts(NULL, tries, CLAIM_PAUSE);
-    while (!answer) {
-        g_autoptr(GError) failure = NULL;
-        answer = migration_peer_call_rpc(route, "recovery.start",
-                                         made_from_json(&(Made){.guest = guest}), &failure);
-        if (!answer &&
-            (wire_error_code(failure) != WIRE_ERROR_BUSY || !wait_before_retry(&waiter)))
-            return wire_pass(error, &failure);
-    }
+    g_autoptr(json_t) answer = migration_peer_call_rpc(
+        route, "recovery.start", made_from_json(&(Made){.guest = guest}), error);
+    if (!answer)
+        return FALSE;
 
     g_auto(TaskWatch) watch =
         migration_peer_watch_task(route, made_from(answer).task, SILENCE_SECONDS);

@@ -65,15 +65,6 @@ gboolean migration_dir_create(const char *id, uid_t uid, gid_t gid, GError **err
     return TRUE;
 }
 
-gboolean migration_dir_allow_qemu_group(const char *id, gid_t gid, GError **error)
-{
-    g_autofree char *path = migration_dir_path(id, NULL);
-    if (lchown(path, 0, gid) == 0 && chmod(path, S_ISVTX | 0731) == 0)
-        return TRUE;
-    return wire_fail_errno(error, WIRE_ERROR_FAILED,
-                           "cannot give QEMU access to the directory %s", path);
-}
-
 static int open_migration_directory(const char *id)
 {
     g_autofree char *path = migration_dir_path(id, NULL);

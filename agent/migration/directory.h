@@ -31,9 +31,6 @@ char *migration_format_socket_name(const char *kind, const char *guest);
 /* Creates the migration's socket directory. uid and gid own its subdirectory "qemu": pass
  * QEMU's user on the node where QEMU listens, and 0 where root listens. */
 gboolean migration_dir_create(const char *id, uid_t uid, gid_t gid, GError **error);
-/* Lets QEMU's group create sockets in the directory itself, as a source node that runs Gantry's
- * preview release expects. Sets the sticky bit to protect root's files there. */
-gboolean migration_dir_allow_qemu_group(const char *id, gid_t gid, GError **error);
 /* Connects to a socket in the directory. Returns -1 on error. */
 int migration_dir_connect_socket(const char *id, const char *name, GError **error);
 /* Takes a shared lock on the directory for a libvirt client, to be kept until libvirt has

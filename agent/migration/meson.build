@@ -3,7 +3,6 @@ move_deps = [peer_client, guest, client, membership, task]
 move_lib = static_library('move',
   'libvirt_calls.c',
   'file.c',
-  'legacy.c',
   'mirror.c',
   'directory.c',
   'peer.c',

@@ -39,7 +39,7 @@ json_t *migration_peer_call_rpc(const MigrationPeer *route, const char *method, 
                                 GError **error);
 
 /* Queries a guest's status on the other node with migration.outcome. id: the ID of a migration
- * from that node, or NULL; version 0.1.0 accepts no ID. */
+ * from that node, or NULL. */
 gboolean migration_peer_query_guest_state(const MigrationPeer *route, GuestKind kind,
                                           const char *native, const char *id,
                                           MigrationOutcome *outcome, GError **error);

@@ -31,10 +31,9 @@ WIRE_STRUCT(MigrationOutcome, migration_outcome, MIGRATION_OUTCOME)
  * guest is under HA, so both nodes need a lease for it, and if one fails, the manager
  * (agent/ha) decides its owner. pace: bytes per second of the last migration, or 0. document:
  * the guest's tags and notes. replica: as in agent/replication/document.h, if the target has
- * one. any_link: no link was asked for, so the migration network comes first. takes_snapshots:
- * the target's release can add snapshots to a replica. */
+ * one. any_link: no link was asked for, so the migration network comes first. */
 #define MIGRATION_CONTEXT(X) X(BOOLEAN, managed) X(NUMBER, pace) X(JSON, document) X(JSON, replica) \
-    X(BOOLEAN, any_link) X(BOOLEAN, takes_snapshots)
+    X(BOOLEAN, any_link)
 WIRE_STRUCT(MigrationContext, migration_context, MIGRATION_CONTEXT)
 
 /* The result of guest.plan. fills_replica: snapshots would be added to the target's replica;

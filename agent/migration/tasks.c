@@ -1,7 +1,6 @@
 /* migration/tasks - the tasks that move guests: guest.migrate and guest.plan
  * (outgoing/outgoing.h), and migration.receive (incoming/incoming.h). */
 #include "agent/agent.h"
-#include "agent/cluster/nodes.h"
 #include "agent/cluster/settings/settings.h"
 #include "agent/guest/inventory/task_target.h"
 #include "agent/guest/lifecycle/orphans.h"
@@ -70,16 +69,10 @@ static gboolean check_migration(TaskStart *start, GError **error)
 
     g_autoptr(json_t) document = guest_table_get_metadata(start->agent->guests, guest);
     g_autoptr(json_t) replica = replica_document_read(start->agent->store, guest->number);
-    g_autofree char *older = cluster_nodes_find_lacking(
-        start->agent->store, FEATURE_SNAPSHOTS_TO_REPLICA, params.node);
     const MigrationContext context = {
-        ha_manager_has_guest(start->agent->ha, guest),
-        measured_throughput(start, &params),
-        document,
-        replica_document_find_copy(replica, params.node).state ? replica : NULL,
-        .any_link = !guest_migrate_params(start->params).given.link,
-        .takes_snapshots = !older,
-        .given.takes_snapshots = true};
+        ha_manager_has_guest(start->agent->ha, guest), measured_throughput(start, &params),
+        document, replica_document_find_copy(replica, params.node).state ? replica : NULL,
+        .any_link = !guest_migrate_params(start->params).given.link};
 
     json_object_update_new(start->params, guest_migrate_params_json(&params));
     json_object_update_new(start->params, migration_context_json(&context));

@@ -53,15 +53,6 @@ static gboolean open_rpc_session_to_peer(PeerSession *session, gboolean *refused
     return session->stream != NULL;
 }
 
-gboolean peer_session_detect_prerelease_node(PeerSession *session, gboolean *preview,
-                                             GError **error)
-{
-    if (!session->stream && !open_rpc_session_to_peer(session, NULL, error))
-        return FALSE;
-    *preview = wire_get_integer(session->greeting, "minor", 0) == 0;
-    return TRUE;
-}
-
 void peer_session_clear(PeerSession *session)
 {
     peer_stream_free(g_steal_pointer(&session->stream));

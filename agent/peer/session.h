@@ -24,11 +24,6 @@ typedef struct {
     json_t *greeting; /* the agent's reply to hello; NULL without a stream */
 } PeerSession;
 
-/* Checks whether the peer runs the preview release, before 0.1.0, whose migrations differ.
- * Opens the session. */
-gboolean peer_session_detect_prerelease_node(PeerSession *session, gboolean *preview,
-                                             GError **error);
-
 void peer_session_clear(PeerSession *session);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(PeerSession, peer_session_clear)
 /* Steals params. On failure, *refused (may be NULL) is TRUE if the agent replied with an error;

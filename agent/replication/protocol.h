@@ -20,7 +20,8 @@
  * mirror must follow. */
 /* clang-format off */
 #define RUN_OFFER(X) X(JSON, moment) X(BOOLEAN, last) X(BOOLEAN, mirror)
-/* disks: a RunHave for each offered disk. files: the paths that the target lacks. */
+/* disks: a RunHave for each offered disk. files: the paths that the target lacks.
+ * can_mirror: always true; a source with 0.5.0 reads it. */
 #define RUN_ANSWER(X)                                                                      \
     X(STRING, error) X(STRING, code) X(STRINGS, marks) X(JSON, disks) X(STRINGS, files) \
     X(BOOLEAN, can_mirror)

@@ -492,18 +492,6 @@ static gboolean fail_preferring_receiver_error(Sender *sender, GError **failure,
                      sender->run->node);
 }
 
-/* Refuses a guest with excluded disks if the target runs 0.2.0, which would define the guest
- * with a disk that it lacks. That version is recognized by its lack of can_mirror. */
-static gboolean check_target_supports_excluded_disks(const Sender *sender, GError **error)
-{
-    return !replica_sync_point(sender->survey.moment).excluded.count ||
-           run_answer(sender->answer).can_mirror ||
-           wire_fail(error, WIRE_ERROR_STATE,
-                     "%s is too old for a guest with a disk excluded from replication: upgrade "
-                     "it, or include the disk with 'gantry guest disk-replicate'",
-                     sender->run->node);
-}
-
 static gboolean offer_and_send_guest(Sender *sender, GError **error)
 {
     const ReplicaRun *run = sender->run;
@@ -511,8 +499,6 @@ static gboolean offer_and_send_guest(Sender *sender, GError **error)
     if (!replica_say(&sender->out, run_offer_json(&offer), error))
         return FALSE;
     if (!receive_target_reply(sender, &sender->answer, error))
-        return FALSE;
-    if (!check_target_supports_excluded_disks(sender, error))
         return FALSE;
 
     if (sender->survey.streams && !run->last)
@@ -533,7 +519,6 @@ static gboolean run_sender_protocol(Sender *sender, int connection, GError **err
     g_autoptr(GError) failure = NULL;
     const gboolean ok = offer_and_send_guest(sender, &failure);
     sender->run->bytes += sender->sent.bytes;
-    sender->run->can_mirror = run_answer(sender->answer).can_mirror;
     if (!ok) {
         (void)replica_recover_interrupted_run(sender->site, NULL);
         return fail_preferring_receiver_error(sender, &failure, error);

@@ -365,12 +365,6 @@ static gboolean check_replica_add(TaskStart *start, GError **error)
                                "%s is not in a cluster with %s: see 'gantry cluster nodes'",
                                node, agent->node);
 
-    g_autofree char *older = cluster_nodes_find_lacking(agent->store, FEATURE_REPLICAS, NULL);
-    if (older)
-        return wire_fail(
-            error, WIRE_ERROR_STATE,
-            "%s runs version 0.1.0, which does not support replicas: upgrade it first", older);
-
     if (replica_document_find_copy(document, node).state)
         return wire_fail(
             error, WIRE_ERROR_STATE,

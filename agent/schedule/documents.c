@@ -118,56 +118,14 @@ static void apply_common_schedule_params(json_t *schedule, const Request *reques
             wire_json_string_new(g_str_equal(params.node, "all") ? "" : params.node));
 }
 
-/* Checks that the nodes are new enough for the schedule. Each node starts its own scheduled
- * tasks, and an older node would skip or refuse them. */
-static gboolean check_node_versions(const Store *store, ScheduleDocument schedule,
-                                    const WireMethod *method, GError **error)
-{
-    const char *node = WIRE_OR(schedule, node, "");
-    const gboolean is_on_any = schedule_runs_on_any_node(&schedule);
-    const char *only = *node && !g_str_equal(node, "all") && !is_on_any ? node : NULL;
-    g_autofree char *preview = cluster_nodes_find_lacking(store, FEATURE_SCHEDULES, only);
-    if (preview)
-        return wire_fail(error, WIRE_ERROR_STATE,
-                         "%s runs the preview of Gantry, which has no schedules: upgrade it "
-                         "first, or name another node with --node",
-                         preview);
-
-    g_autofree char *too_old =
-        schedule.mailto ? cluster_nodes_find_lacking(store, FEATURE_MAILTO, only) : NULL;
-    if (too_old)
-        return wire_fail_field(error, WIRE_ERROR_STATE, "mailto",
-                               "mailto needs Gantry 0.3.0: upgrade %s first", too_old);
-
-    for (const WireParameter *p = method->parameters; p && p->name; p++) {
-        if (!p->since || !json_object_get(schedule.params, p->name))
-            continue;
-        g_autofree char *old = cluster_nodes_find_older_than_release(store, p->since, only);
-        if (old)
-            return wire_fail_field(error, WIRE_ERROR_STATE, p->name,
-                                   "the parameter %s needs Gantry %s, and %s would refuse "
-                                   "every run: upgrade that node first",
-                                   p->name, p->since, old);
-    }
-    return TRUE;
-}
-
 static gboolean check_any_node(const Request *request, const WireMethod *method, GError **error)
 {
     const Store *store = request->agent->store;
     if (g_strcmp0(schedule_set_params(request->params).node, SCHEDULE_ANY_NODE) != 0)
         return TRUE;
 
-    if (method->cluster_wide) {
-        g_autofree char *older =
-            cluster_nodes_find_lacking(store, FEATURE_SCHEDULES_ON_ANY_NODE, NULL);
-        if (older)
-            return wire_fail_field(error, WIRE_ERROR_STATE, "node",
-                                   "a schedule on any node needs Gantry 0.5.0 on all nodes: "
-                                   "upgrade %s first, or name a node",
-                                   older);
+    if (method->cluster_wide)
         return TRUE;
-    }
 
     g_autoptr(json_t) namesake = cluster_nodes_read_document(store, SCHEDULE_ANY_NODE);
     if (json_object_size(namesake) > 0 || g_str_equal(request->agent->node, SCHEDULE_ANY_NODE))
@@ -205,8 +163,6 @@ static StoreTransaction *build_transaction_if_schedule_valid(const Request *requ
     if (!wire_method_check_params(method, schedule.params, error))
         return NULL;
     if (!check_any_node(request, method, error))
-        return NULL;
-    if (!check_node_versions(store, schedule, method, error))
         return NULL;
     return document_replace(store, path, content);
 }

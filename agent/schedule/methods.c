@@ -1,5 +1,4 @@
 /* schedule.*: methods for scheduled tasks. */
-#include "agent/cluster/nodes.h"
 #include "agent/guest/inventory/references.h"
 #include "agent/rpc/handlers.h"
 #include "agent/schedule/nodes.h"
@@ -59,31 +58,11 @@ static gboolean check_guest_names(const Request *request, const char *node, cons
                                         error);
 }
 
-static gboolean has_new_parameter(const WireMethod *method, const json_t *params)
+/* Returns the node of a schedule that names no node and no guest. */
+static const char *choose_default_node(const Request *request, const char *name)
 {
-    JSON_MEMBERS (name, value, params) {
-        const WireParameter *parameter = wire_parameter_find(method, name);
-        if (parameter && g_strcmp0(parameter->since, "0.5.0") >= 0)
-            return TRUE;
-    }
-    return FALSE;
-}
-
-/* Returns the node of a schedule that names no node and no guest. One that 0.4.0 could add
- * stays on this node, as it did there. */
-static const char *choose_default_node(const Request *request, const char *name,
-                                       const json_t *params)
-{
-    const Agent *agent = request->agent;
     const WireMethod *method = wire_method_find(name);
-    if (!method || !method->cluster_wide)
-        return agent->node;
-    if (!has_new_parameter(method, params))
-        return agent->node;
-
-    g_autofree char *older =
-        cluster_nodes_find_lacking(agent->store, FEATURE_SCHEDULES_ON_ANY_NODE, NULL);
-    return older ? agent->node : SCHEDULE_ANY_NODE;
+    return method && method->cluster_wide ? SCHEDULE_ANY_NODE : request->agent->node;
 }
 
 static StoreTransaction *build_add_schedule_transaction(const Store *store, gpointer user,
@@ -99,7 +78,7 @@ static StoreTransaction *build_add_schedule_transaction(const Store *store, gpoi
 
     if (!add.node && !scheduled_params(params).guest)
         json_object_set_new(request->params, "node",
-                            json_string(choose_default_node(request, add.method, params)));
+                            json_string(choose_default_node(request, add.method)));
     return schedule_build_create_transaction(request, add.method, params, error);
 }
 

@@ -6,7 +6,6 @@
 #include "backend/wire/message.h"
 #include "backend/wire/params/cluster.h"
 #include "backend/wire/params/storage.h"
-#include "backend/wire/release/features.h"
 
 /* What must be free, so that a test guest takes nothing that other guests need. */
 #define SPACE_MIN  (G_GINT64_CONSTANT(8) << 30)
@@ -132,8 +131,6 @@ static gboolean add_site(const Survey *survey, const char *node, GError **error)
 /* Returns NULL if the node can take part. */
 static const char *find_reason_to_skip(const NodeItem *node)
 {
-    if (!feature_is_in_release(FEATURE_TEST_GUESTS, node->agent))
-        return "its jobs would take in the test's guests: upgrade Gantry there";
     if (node->maintenance)
         return "it is in maintenance";
     if (node->mem_total - node->mem_used < MEMORY_MIN)

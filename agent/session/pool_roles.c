@@ -1,7 +1,6 @@
 #include "agent/session/pool_roles.h"
 
 #include "agent/backup/storage.h"
-#include "agent/cluster/nodes.h"
 #include "agent/core/test_guests.h"
 #include "agent/guest/change/configure.h"
 #include "agent/guest/inventory/guests.h"
@@ -382,12 +381,6 @@ static gboolean authorize_upload(Grant *grant, GError **error)
     if (!prefix)
         return pool_roles_fail_not_allowed(request, "an upload needs that role on a pool",
                                            error);
-
-    g_autofree char *older = cluster_nodes_find_lacking(store, FEATURE_PRIVATE_UPLOADS, NULL);
-    if (older)
-        return wire_fail(error, WIRE_ERROR_STATE,
-                         "cannot upload %s: %s needs Gantry 0.4.0 to keep it private", file,
-                         older);
 
     g_autofree char *name = private_media_add_prefix(prefix, file);
     wire_set_string(request->params, "image", name);

@@ -1,6 +1,5 @@
 #include "agent/session/quotes.h"
 
-#include "agent/cluster/nodes.h"
 #include "agent/core/inventory.h"
 #include "agent/session/scope.h"
 #include "backend/wire/quote.h"
@@ -92,17 +91,10 @@ static gboolean may_have_quote(const char *line)
     return strstr(line, "\"" QUOTE_MEMBER "\":{") || quote_is_pasted_in(line);
 }
 
-/* Tasks and other agents pass quotes on as they are, but an older agent would show them all. */
+/* Tasks and other agents pass quotes on as they are. */
 static gboolean keeps_quotes_apart(const Request *request)
 {
-    if (session_of_requesting_client(request)->task_caller)
-        return TRUE;
-    if (!request->peer)
-        return FALSE;
-
-    g_autofree char *older =
-        cluster_nodes_find_lacking(request->agent->store, FEATURE_QUOTES, request->peer);
-    return !older;
+    return session_of_requesting_client(request)->task_caller || request->peer;
 }
 
 char *quotes_filter_reply(const Request *request, char *line)

@@ -75,8 +75,9 @@ StoreTransaction *role_build_set_transaction(const Store *store, gpointer user, 
     const Request *request = user;
     const RoleSetParams params = role_set_params(request->params);
     g_autofree char *path = role_document_path_from_request(request, error);
-    if (!path || !check_revision(store, request, path, error) ||
-        (params.guest && !resource_pool_check_node_versions(store, "a role on a guest", error)))
+    if (!path)
+        return NULL;
+    if (!check_revision(store, request, path, error))
         return NULL;
 
     g_autofree char *id = acl_find_visible_guest(request, params.guest, NULL);

@@ -189,7 +189,7 @@ static void remove_derived_api_tokens(const Store *store, StoreTransaction *tran
     }
 }
 
-/* Also removes the token's descendants, which pre-0.3.0 agents would otherwise still accept. */
+/* Also removes the token's descendants. */
 static StoreTransaction *build_token_removal(const Store *store, gpointer user, GError **error)
 {
     const char *path = ((const Change *)user)->path;

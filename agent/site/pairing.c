@@ -6,7 +6,6 @@
 #include "agent/backup/selection.h"
 #include "agent/backup/storage.h"
 #include "agent/cluster/cluster.h"
-#include "agent/cluster/nodes.h"
 #include "agent/guest/inventory/guests.h"
 #include "agent/rpc/audit.h"
 #include "agent/site/exchange.h"
@@ -282,14 +281,6 @@ static gboolean check_is_new(const Agent *agent, const ClusterSiteAddParams *par
                                "this cluster is paired with site %s already: change that with "
                                "'gantry cluster site-set'",
                                params->site);
-
-    g_autofree char *older = cluster_nodes_find_lacking(agent->store, FEATURE_SITES, NULL);
-    if (older)
-        return wire_fail(
-            error, WIRE_ERROR_STATE,
-            "a second site needs Gantry 0.5.0 on every node: upgrade %s first, which "
-            "would start guests that the other site has recovered",
-            older);
     return TRUE;
 }
 

@@ -211,7 +211,7 @@ static gboolean begin(const Step *step, GError **error)
     return TRUE;
 }
 
-/* Under compat 0.1, a restore gives the guest another UUID. */
+/* A restore gives the guest another UUID if a definition here has its own. */
 static void find_restored_copy(const Step *step)
 {
     json_t *copies = step->ledger->copies;

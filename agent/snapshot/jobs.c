@@ -1,6 +1,5 @@
 /* Snapshot jobs: the schedules (schedule/schedules.h) of the task snapshot.all. */
 #include "agent/backup/job/jobs.h"
-#include "agent/cluster/nodes.h"
 #include "agent/rpc/handlers.h"
 #include "agent/schedule/schedules.h"
 #include "agent/snapshot/rotate.h"
@@ -17,29 +16,10 @@ static void serve_job_list(Request *request)
     schedule_reply_with_next_run_times(request, json_pack("{s:o}", "jobs", jobs), jobs);
 }
 
-/* node: the job's, or NULL. */
-static gboolean check_releases(const Store *store, const char *node, GError **error)
-{
-    const char *only = text_is_any(node, "", "all") ? NULL : node;
-    g_autofree char *old = cluster_nodes_find_lacking(store, FEATURE_SNAPSHOT_JOBS, only);
-    if (!old)
-        return TRUE;
-
-    return wire_fail_field(error, WIRE_ERROR_STATE, "node",
-                           "snapshot jobs need Gantry 0.4.0: upgrade %s first, or limit the "
-                           "job to another node with --node",
-                           old);
-}
-
 /* Returns the request's parameters for the task as a new object, if they are valid together
  * with those of the stored job, which may be NULL. */
 static json_t *extract_task_params(const Request *request, const json_t *stored, GError **error)
 {
-    const ScheduleDocument before = schedule_document(stored);
-    const SnapshotJobSetParams settings = snapshot_job_set_params(request->params);
-    if (!check_releases(request->agent->store, WIRE_OR(settings, node, before.node), error))
-        return NULL;
-
     const BackupAllParams selection = backup_all_params(request->params);
     if (!guest_jobs_check_selection(request->agent, &selection, error))
         return NULL;

@@ -13,7 +13,6 @@
 #include "backend/storage/drivers/files.h"
 #include "backend/storage/image/download.h"
 #include "backend/storage/image/image.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/image.h"
 #include "backend/wire/params/results.h"
@@ -213,10 +212,9 @@ static json_t *find_image(const ImageGetParams *params, GError **error)
     return json_incref(image);
 }
 
-/* Uses FAILED: scripts written for 0.1.0 expect the exit status of a failed task here. */
 static gboolean fail_missing_checksum(GError **error)
 {
-    return wire_fail_field(error, WIRE_ERROR_FAILED, "checksum",
+    return wire_fail_field(error, WIRE_ERROR_PARAMS, "checksum",
                            "the checksum is missing: give the one that the image's publisher "
                            "lists, or download it unchecked");
 }
@@ -374,9 +372,6 @@ static gboolean download_and_decompress(const StorageConfig *storage,
  * VE also does this when the checksum matches. */
 static gboolean delete_file_if_invalid_qcow2(const char *path, const char *name, GError **error)
 {
-    if (compat_emulates(COMPAT_QCOW2_DOWNLOAD))
-        return TRUE;
-
     guint8 head[STORAGE_IMAGE_HEAD];
     StorageImage image = {.format = "raw"};
     int file = g_str_has_suffix(name, ".qcow2") ? open(path, O_RDONLY | O_CLOEXEC) : -1;

@@ -3,7 +3,6 @@
 
 #include "agent/agent.h"
 #include "agent/cluster/cluster.h"
-#include "agent/cluster/nodes.h"
 #include "agent/core/inventory.h"
 #include "agent/local/task_reason.h"
 #include "agent/rpc/handlers.h"
@@ -21,7 +20,6 @@
 #include "backend/base/error_reason.h"
 #include "backend/storage/document.h"
 #include "backend/storage/driver.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/storage.h"
 #include "backend/wire/remedy.h"
@@ -156,37 +154,6 @@ static gboolean check_absolute_path(const char *path, GError **error)
                            "'%s' is not an absolute path: begin it with /", path);
 }
 
-/* what: the subject of the refusal. */
-static gboolean check_nodes_have_feature(const Store *store, WireStrings nodes, Feature feature,
-                                         const char *what, GError **error)
-{
-    g_autofree char *old = NULL;
-    if (nodes.count == 0)
-        old = cluster_nodes_find_lacking(store, feature, NULL);
-    STRINGS_EACH (node, nodes)
-        if (!old)
-            old = cluster_nodes_find_lacking(store, feature, node);
-
-    if (old)
-        return wire_fail_field(error, WIRE_ERROR_STATE, "nodes",
-                               "%s needs Gantry %s for %s: upgrade it first, or name only "
-                               "upgraded nodes in --nodes",
-                               old, feature_get_release(feature), what);
-    return TRUE;
-}
-
-static gboolean check_nodes_know_kind(const Store *store, const StorageAddParams *params,
-                                      GError **error)
-{
-    if (g_str_equal(params->kind, "s3"))
-        return check_nodes_have_feature(store, params->nodes, FEATURE_S3,
-                                        "a storage of the kind s3", error);
-    if (g_str_equal(params->kind, "lvm") && g_strcmp0(params->format, "qcow2") == 0)
-        return check_nodes_have_feature(store, params->nodes, FEATURE_LVM_QCOW2,
-                                        "qcow2 on an lvm storage", error);
-    return TRUE;
-}
-
 /* Everyone can see a storage's URL, so not even --unchecked may store a login in it. */
 static gboolean check_url_has_no_login(const char *url, GError **error)
 {
@@ -208,8 +175,6 @@ static json_t *storage_config_from_request(const Request *request, GError **erro
                                       error))
         return NULL;
     if (!check_nodes_exist(request, params.nodes, error))
-        return NULL;
-    if (!check_nodes_know_kind(request->agent->store, &params, error))
         return NULL;
     if (!check_absolute_path(params.path, error))
         return NULL;
@@ -391,10 +356,7 @@ static void on_storage_set_up(gpointer result, const GError *error, gpointer use
     wire_set_nonempty_string(request->notes, "hazard", wire_get_string(result, "hazard", NULL));
     json_decref(result);
 
-    /* If `compat` selects the old behaviour, add even an offline storage; its state and an
-     * alarm show the problem. Not if the parameter `base` is given, which 0.1.0 lacked. */
-    if (!error || (compat_emulates(COMPAT_OFFLINE_STORAGE) &&
-                   !storage_add_params(request->params).base)) {
+    if (!error) {
         hooks->prepare(request, commit_storage);
         return;
     }

@@ -4,7 +4,6 @@
 #include "agent/stream/stream.h"
 #include "backend/base/error.h"
 #include "backend/guest/driver.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/struct.h"
 
 #include <signal.h>
@@ -14,7 +13,6 @@
  */
 #define STREAM_ORDER(X)                                                                        \
     X(JSON, upload)                                                                            \
-    X(STRING, compat)                                                                          \
     X(TEXT, driver)                                                                            \
     X(TEXT, native)                                                                            \
     X(TEXT, libvirt_uri)                                                                       \
@@ -49,7 +47,6 @@ static gboolean run_stream_request(const json_t *request, StreamReceive receive,
                                    int *exit_status, GError **error)
 {
     const StreamOrder order = stream_order(request);
-    compat_set_emulated_release(order.compat);
 
     if (order.upload) {
         *exit_status = 0;

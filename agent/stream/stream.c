@@ -5,7 +5,6 @@
 #include "agent/rpc/handlers.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/params/stream.h"
 
 #include <errno.h>
@@ -180,7 +179,6 @@ static json_t *build_stream_helper_request(const StreamTable *table,
                   "take", options->take, "rows", options->rows, "columns", options->columns,
                   "timeout", options->timeout, "libvirt_uri", config->libvirt_uri, "lxc_paths",
                   wire_array_from_strv(config->lxc_paths));
-    wire_set_string(request, "compat", compat_get_emulated_release());
     wire_set_boolean(request, "framed", options->is_framed);
     if (options->command)
         json_object_set_new(request, "command", json_deep_copy(options->command));

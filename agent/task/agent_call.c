@@ -6,7 +6,6 @@
 #include "backend/client/call.h"
 #include "backend/wire/params/results.h"
 #include "backend/wire/params/task.h"
-#include "backend/wire/release/features.h"
 
 #include <string.h>
 
@@ -129,12 +128,4 @@ char *task_find_guest_task_created_since(const TaskRequest *request, const char 
             task.created * 1000 >= (double)since)
             return g_strdup(task.id);
     return NULL;
-}
-
-gboolean task_node_answers_early(const TaskRequest *request, const char *node)
-{
-    g_autoptr(json_t) listed = task_call_agent(request, "cluster.nodes", json_object(), NULL);
-    const json_t *member = wire_array_find(json_object_get(listed, "nodes"), "name", node);
-    return !feature_is_in_release(FEATURE_ANSWERS_IN_EFFECT,
-                                  wire_get_string(member, "agent", ""));
 }

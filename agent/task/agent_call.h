@@ -30,6 +30,3 @@ TaskWatch agent_task_watch_new(const char *socket, const char *id, guint patienc
 /* Like agent_call_local(), addressed to another cluster member; node may be NULL. */
 json_t *agent_call_node(const char *socket, const char *node, const char *method,
                         json_t *params, GError **error);
-/* Whether that member is older than 0.5.0, and so answers before a change is stored and in
- * effect. Also TRUE if its version is unknown. */
-gboolean task_node_answers_early(const TaskRequest *request, const char *node);

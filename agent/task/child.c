@@ -7,9 +7,7 @@
 #include "agent/task/secrets.h"
 #include "backend/base/error.h"
 #include "backend/base/error_reason.h"
-#include "backend/base/error_reported.h"
 #include "backend/base/text.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/message.h"
 #include "backend/wire/quote.h"
 #include "backend/wire/remedy.h"
@@ -186,7 +184,7 @@ static json_t *error_json(const GError *error, const json_t *report)
 {
     g_autofree char *message = wire_text_hide_url_secrets(error->message);
     return task_file_error_json(
-        &(TaskFileError){.code = wire_error_name(wire_error_get_reported_code(error)),
+        &(TaskFileError){.code = wire_error_name(wire_error_code(error)),
                          .message = message,
                          .field = wire_error_get_field_name(error),
                          .reason = wire_reason_name(wire_error_reason(error)),
@@ -389,7 +387,6 @@ static gboolean read_request(Child *child, const char *id, GError **error)
         .params = json_object_get(request.json, "params"),
         .settings = request.settings,
     };
-    compat_set_emulated_release(wire_get_string(child->view.settings, "compat", NULL));
     if (wire_get_boolean(child->view.settings, "debug", FALSE))
         log_open_task_debugging();
 

@@ -3,7 +3,6 @@
 #include "agent/rpc/handlers.h"
 #include "agent/task/manager.h"
 #include "backend/base/error.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/params/task.h"
 
 enum { LIST_DEFAULT = 200 };
@@ -38,15 +37,8 @@ static void serve_task_list(Request *request)
 
 static void reply_with_task(Request *request, const TaskInfo *info)
 {
-    json_t *task = task_manager_task_json(request->agent->tasks, info, TRUE);
-
-    /* A takeover's copy of the guest may hold passwords, so only the cluster's admins get it.
-     */
-    if (compat_emulates(COMPAT_TASK_DEFINITION) &&
-        wire_role_permits(request->caller->role, WIRE_ROLE_ADMIN))
-        json_object_set_new(task, "params",
-                            wire_method_redact_params(info->method, info->params));
-    request_reply_with_result(request, task);
+    request_reply_with_result(request,
+                              task_manager_task_json(request->agent->tasks, info, TRUE));
 }
 
 static void on_task_found(GPtrArray *tasks, const GError *error, gpointer user)

@@ -6,7 +6,6 @@
  * only a warning, because the power may be about to go. */
 #include "agent/agent.h"
 #include "agent/cluster/cluster.h"
-#include "agent/cluster/nodes.h"
 #include "agent/guest/lifecycle/boot.h"
 #include "agent/guest/lifecycle/final_replication.h"
 #include "agent/guest/lifecycle/stop_all.h"
@@ -288,19 +287,12 @@ static gboolean recover_cluster_shutdown_task(const TaskRequest *request, const 
 static gboolean check_cluster_shutdown_allowed(TaskStart *start, GError **error)
 {
     const Agent *agent = start->agent;
-    g_autofree char *older =
-        cluster_nodes_find_lacking(agent->store, FEATURE_CLUSTER_SHUTDOWN, NULL);
     task_start_set_object(start, cluster_shutdown_params(start->params).plan ? "" : "power",
                           agent->node, "");
     if (!cluster_manager_corosync_conf(agent->cluster))
         return wire_fail(error, WIRE_ERROR_STATE,
                          "%s is not in a cluster: use 'gantry node shutdown %s'", agent->node,
                          agent->node);
-    if (older)
-        return wire_fail(error, WIRE_ERROR_STATE,
-                         "%s runs a version before 0.3.0: upgrade it, or run 'shutdown "
-                         "-h now' on each node",
-                         older);
     return TRUE;
 }
 

@@ -1,6 +1,5 @@
 /* node.updates, and the methods that control a rolling upgrade. */
 #include "agent/cluster/cluster.h"
-#include "agent/cluster/nodes.h"
 #include "agent/core/inventory.h"
 #include "agent/node/packages.h"
 #include "agent/rpc/handlers.h"
@@ -61,12 +60,6 @@ static StoreTransaction *build_rolling_upgrade_transaction(const Store *store, g
                                                            GError **error)
 {
     const Request *request = user;
-    g_autofree char *older = cluster_nodes_find_lacking(store, FEATURE_ROLLING_UPGRADE, NULL);
-    if (older)
-        return wire_fail_null(error, WIRE_ERROR_STATE,
-                              "gantryd on %s is too old to take part in a rolling upgrade: "
-                              "upgrade it there with apt first",
-                              older);
 
     g_autofree char *id = g_uuid_string_random();
     g_autoptr(json_t) before = update_read_rolling_upgrade_state(request->agent);

@@ -1,5 +1,4 @@
 /* vnet.* and zone.*: changes of the cluster's virtual networks. */
-#include "agent/cluster/nodes.h"
 #include "agent/guest/inventory/guests.h"
 #include "agent/guest/inventory/pools.h"
 #include "agent/rpc/audit.h"
@@ -46,27 +45,6 @@ static gboolean check_mtu(const Agent *agent, const json_t *config, gint64 mtu, 
     return TRUE;
 }
 
-/* An older node would ignore these settings: it would open a forward on all its addresses, and
- * free the leases of routed addresses. */
-static gboolean check_nodes_support_settings(const Store *store, const Request *request,
-                                             GError **error)
-{
-    const VnetAddParams network = vnet_add_params(request->params);
-    const VnetForwardParams forward = vnet_forward_params(request->params);
-    const gboolean has_new_routing =
-        network.routed_addresses.count || network.allow_from.count || network.isolate_ports;
-    const gboolean has_new_forward = forward.last_port || forward.address;
-    const gboolean has_nameserver =
-        *WIRE_OR(network, nameserver, "") || *WIRE_OR(network, nameserver6, "");
-
-    g_autofree char *older = cluster_nodes_find_lacking(store, FEATURE_VNET_ROUTING, NULL);
-    if (older && (has_new_routing || has_new_forward || has_nameserver))
-        return wire_fail(error, WIRE_ERROR_VERSION,
-                         "this setting needs Gantry 0.3.0 on all nodes: upgrade %s first",
-                         older);
-    return TRUE;
-}
-
 /* Returns the forward that a request names, without its target. */
 static VnetForward port_forward_from_request(const Request *request)
 {
@@ -82,7 +60,6 @@ static StoreTransaction *build_vnet_edit_transaction(const Store *store, gpointe
     const Request *request = user;
     const EditMethod *method = request->row->data;
     g_autoptr(json_t) config = vnet_config_read(store);
-    g_autofree char *older = cluster_nodes_find_lacking(store, FEATURE_VNETS, NULL);
     const VnetAddParams params = vnet_add_params(request->params);
     g_autoptr(json_t) before = vnet_config_read(store);
 
@@ -90,8 +67,6 @@ static StoreTransaction *build_vnet_edit_transaction(const Store *store, gpointe
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "mtu",
                                     "the MTU must be at least %d, or 0 to set it automatically",
                                     MTU_MIN);
-    if (!check_nodes_support_settings(store, request, error))
-        return NULL;
 
     if (!method->edit(request, config, error))
         return NULL;
@@ -100,11 +75,6 @@ static StoreTransaction *build_vnet_edit_transaction(const Store *store, gpointe
         return NULL;
     if (!vnet_check_keeps_node_routes(request->agent, before, config, error))
         return NULL;
-    if (older && json_object_size(vnet_get_definitions(config)) >
-                     json_object_size(vnet_get_definitions(before)))
-        return wire_fail_null(
-            error, WIRE_ERROR_STATE,
-            "virtual networks need Gantry 0.2.0 on all nodes: upgrade %s first", older);
 
     StoreTransaction *transaction = document_replace(store, VNET_CONFIG_PATH, config);
     if (transaction && params.pool && *params.pool)

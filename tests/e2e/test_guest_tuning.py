@@ -76,6 +76,7 @@ def new_vm(lab):
     lab.gantry("guest", "stop", "new")
     lab.gantry("guest", "disk-set", "new", "sda", "--aio", "threads")
     same("the user's mode wins", ["threads", best], modes(lab, "new"))
+    same("and is among the fields", "threads", rpc.call("guest.fields", guest="new")["fields"].get("sda.aio"))
     lab.gantry("guest", "disk-set", "new", "sda", "--unset", "aio")
     same("until it is unset", [best] * 2, modes(lab, "new"))
 

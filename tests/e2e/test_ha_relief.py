@@ -92,7 +92,7 @@ def adding(site):
     site.run("node1", "schedule add bound yearly cluster.balance --node node3 --with above=100")
     same("a schedule that names a node runs there", "node3", run_once(site, "bound")["node"])
     site.run("node1", "schedule add plain yearly cluster.balance")
-    same("one without above stays where it is added", "node1", schedule(site, "plain")["node"])
+    same("one without above runs on any node too", "any", schedule(site, "plain")["node"])
     site.run("node1", "schedule remove plain")
     holds("a task of one node can't run on any", "does not act on the whole cluster",
           site.attempt("node1", "schedule add check yearly backup.verify --node any").stderr)

@@ -25,9 +25,10 @@ NODES = [{"id": number, "name": f"node{number}", "addresses": [f"127.0.0.{number
 class Keeper:
     def __init__(self, node, watchdog, **request):
         self.directory = f"/run/{node}"
-        members = {"version": 1, "own": node, "port": 5441, "lease": LEASE, "longest": LEASE, "nodes": NODES,
+        members = {"version": 1, "own": node, "port": 5441, "nodes": NODES,
                    "authkey": base64.b64encode(bytes(range(256))).decode(), "watchdog": watchdog}
-        self.request = json.dumps({"members": members, **request}).encode()
+        lease = dict.fromkeys(("wanted", "usual", "allowed", "before"), LEASE)
+        self.request = json.dumps({"members": members, "lease": lease, **request}).encode()
         os.mkdir(self.directory)
         self.start()
 

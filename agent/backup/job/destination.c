@@ -1,7 +1,6 @@
 #include "agent/backup/job/destination.h"
 
 #include "agent/backup/storage.h"
-#include "agent/cluster/nodes.h"
 #include "agent/schedule/nodes.h"
 #include "agent/storage/catalog.h"
 #include "agent/storage/encryption.h"
@@ -144,12 +143,6 @@ static gboolean encrypt_storage(const StorageChange *change, StoreTransaction *t
                                 GError **error)
 {
     const Store *store = change->request->agent->store;
-    g_autofree char *old = cluster_nodes_find_lacking(store, FEATURE_ENCRYPTION, NULL);
-    if (old)
-        return wire_fail_field(error, WIRE_ERROR_STATE, "encrypt",
-                               "%s needs Gantry 0.2.0 to encrypt backups: upgrade it first",
-                               old);
-
     if (change->is_trial || is_encrypted(store, change->name))
         return TRUE;
 

@@ -1,7 +1,6 @@
 /* Methods for backup encryption keys (agent/storage/encryption.h). Anything that needs the
  * node's key (file I/O) or a passphrase (slow) runs in a worker. */
 #include "agent/backup/key/needs.h"
-#include "agent/cluster/nodes.h"
 #include "agent/rpc/audit.h"
 #include "agent/rpc/handlers.h"
 #include "agent/storage/catalog.h"
@@ -351,13 +350,11 @@ static void serve_backup_key_remove(Request *request)
 
 /* ---- choosing a storage's key ---- */
 
-/* Checks that the storage can be encrypted. An older node would write unencrypted backups. */
 static gboolean check_can_encrypt(const Agent *agent, const char *storage, GError **error)
 {
     StorageConfig config;
     g_autoptr(json_t) storages = storage_catalog_read_for_this_node(agent);
     g_autofree char *path = storage_catalog_path(storage);
-    g_autofree char *old = cluster_nodes_find_lacking(agent->store, FEATURE_ENCRYPTION, NULL);
     if (store_get(agent->store, path))
         json_object_set_new(storages, storage, document_read(agent->store, path, NULL));
 
@@ -365,15 +362,7 @@ static gboolean check_can_encrypt(const Agent *agent, const char *storage, GErro
         storage_config_find_even_if_down(storages, storage, &config, error);
     if (!driver)
         return FALSE;
-    if (!storage_driver_check_content(driver, STORAGE_BACKUP, "storage", error))
-        return FALSE;
-
-    if (old)
-        return wire_fail(error, WIRE_ERROR_STATE,
-                         "%s runs a release of Gantry that would not encrypt its backups: "
-                         "upgrade it first",
-                         old);
-    return TRUE;
+    return storage_driver_check_content(driver, STORAGE_BACKUP, "storage", error);
 }
 
 /* Replaces the storage's document at `path`. Its key so far remembers the storage, whose

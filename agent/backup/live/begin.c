@@ -1,6 +1,5 @@
 #include "agent/backup/live/begin.h"
 
-#include "agent/cluster/nodes.h"
 #include "agent/guest/disks/lookup.h"
 #include "agent/guest/disks/unused.h"
 #include "agent/guest/inventory/guests.h"
@@ -35,24 +34,6 @@ static gboolean check_source(const BackupStore *store, const RestoreSource *sour
                                "restore it without --live",
                                source->name);
     return TRUE;
-}
-
-gboolean live_restore_check_cluster(const Agent *agent, const char *id, GError **error)
-{
-    g_autoptr(json_t) replica = replica_document_read(agent->store, guest_number_in_id(id));
-    if (!guest_has_ha_document(agent, id) && !replica_document(replica).id)
-        return TRUE;
-
-    g_autofree char *older =
-        cluster_nodes_find_lacking(agent->store, FEATURE_LIVE_RESTORE_HOLDS_FAILOVER, NULL);
-    if (!older)
-        return TRUE;
-
-    return wire_fail_field(error, WIRE_ERROR_STATE, "live",
-                           "%s is replicated or under high availability, and %s runs a version "
-                           "before %s, which could start it without the restored disks: "
-                           "upgrade that node, or restore without --live",
-                           id, older, feature_get_release(FEATURE_LIVE_RESTORE_HOLDS_FAILOVER));
 }
 
 json_t *live_restore_prepare(const TaskRequest *request, const BackupStore *store,

@@ -2,18 +2,15 @@
  *
  * It defines the VM with empty volumes, writes the record, and starts the VM. That start
  * submits backup.restore_resume (tasks.c), which does the rest. Until the VM is defined, the
- * record is only in the task's journal. All functions but the first block.
+ * record is only in the task's journal. All functions block.
  *
  * A VM that is replaced keeps its snapshots, its replicas and high availability. It cannot fail
  * over meanwhile, since only its node has its writes. */
 #pragma once
 
-#include "agent/agent.h"
 #include "agent/task/kind.h"
 #include "backend/guest/backup/restore.h"
 
-/* Refuses a guest that a node of an older release might start without its restored disks. */
-gboolean live_restore_check_cluster(const Agent *agent, const char *id, GError **error);
 /* Refuses what cannot be restored live, and adds the record to the journal. Returns the array
  * for GuestRestore.live_disks, which the journal owns. */
 json_t *live_restore_prepare(const TaskRequest *request, const BackupStore *store,

@@ -1,6 +1,5 @@
 /* The methods that change the cluster's links, name and key, and cluster.restart. */
 #include "agent/cluster/addresses.h"
-#include "agent/cluster/nodes.h"
 #include "agent/cluster/request.h"
 #include "agent/rpc/handlers.h"
 #include "backend/base/error.h"
@@ -121,19 +120,6 @@ static gboolean check_addresses_reachable(WireStrings list, const char *key, GEr
     return TRUE;
 }
 
-/* Checks that all agents can restore a link after a failed change. Agents before 0.2.0 check
- * only an address that changes, and refuse to restore an address that their node lacks. */
-static gboolean check_agents_can_revert_knet_link(const Request *request, GError **error)
-{
-    g_autofree char *old =
-        cluster_nodes_find_lacking(request->agent->store, FEATURE_LINK_REVERT, NULL);
-    return !old ||
-           wire_fail(error, WIRE_ERROR_STATE,
-                     "%s runs Gantry 0.1.0, which cannot bring the link back if the change "
-                     "fails: upgrade that node first",
-                     old);
-}
-
 static gboolean check_address_change(const Request *request, const ClusterAddressParams *params,
                                      GError **error)
 {
@@ -141,8 +127,6 @@ static gboolean check_address_change(const Request *request, const ClusterAddres
     guint link = (guint)params->link;
 
     if (!cluster_require_quorum(request, error))
-        return FALSE;
-    if (!check_agents_can_revert_knet_link(request, error))
         return FALSE;
     if (!require_redundant_link(request, link, error))
         return FALSE;

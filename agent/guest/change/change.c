@@ -18,7 +18,6 @@
 #include "backend/guest/spec/pending.h"
 #include "backend/guest/spec/remembered.h"
 #include "backend/ha/stored.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
 #include "backend/wire/remedy.h"
@@ -364,9 +363,6 @@ static gboolean apply_change_to_running_guest(GuestChange *change, GError **erro
 /* Naming the bridge that a NIC already has changes no spec, but its port may have left it. */
 static void reconnect_named_nics(const GuestChange *change)
 {
-    if (compat_emulates(COMPAT_DETACHED_PORT))
-        return;
-
     const GuestCreation *task = &change->task;
     for (const GuestNicSpec *nic = change->running->nics; nic; nic = nic->next) {
         const char *field = guest_nic_field_name(nic->index, "bridge");

@@ -22,7 +22,6 @@
 #include "backend/guest/spec/fields.h"
 #include "backend/guest/spec/firmware.h"
 #include "backend/guest/spec/pending.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
 #include "backend/wire/remedy.h"
@@ -264,13 +263,6 @@ static gboolean add_disk(GuestChange *change, GError **error)
                             .discard = change->task.driver->volume_format != STORAGE_TREE &&
                                        (!first || first->discard)};
     change->added = disk;
-
-    StorageConfig storage;
-    if (compat_emulates(COMPAT_DISK_STORAGE) && !disk->storage && !disk->volume &&
-        guest_volumes_find_storage(change->task.volumes.catalog, NULL,
-                                   disk->path ? STORAGE_ROOTDIR : STORAGE_IMAGES, &storage,
-                                   NULL))
-        disk->storage = guest_spec_strdup(change->spec, storage.name);
 
     if (disk->image && !has_drives(change, error))
         return FALSE;
@@ -556,14 +548,11 @@ static gboolean check_field_edit(TaskStart *start, GError **error)
         return wire_fail(error, WIRE_ERROR_STATE,
                          "%s %s has no saved definition that could be changed", guest->id,
                          guest->summary->name);
-    if (!guest_configure_check_release(start->agent, guest, start->params, error))
-        return FALSE;
 
     const GuestChangeLimits limits = {.named_nics =
                                           guest_nics_named_in_firewall(start->agent, guest)};
     (void)json_object_update_new(start->params, guest_change_limits_json(&limits));
-    return guest_bridge_check_exists_if_strict(guest_nic_set_params(start->params).bridge,
-                                               error) &&
+    return guest_bridge_check_exists(guest_nic_set_params(start->params).bridge, error) &&
            guest_configure_prepare_params(start->params, error);
 }
 

@@ -12,7 +12,6 @@
 #include "backend/guest/spec/check.h"
 #include "backend/guest/spec/fields.h"
 #include "backend/guest/spec/firmware.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
 
@@ -62,8 +61,6 @@ static void add_vm_disks(GuestSpec *spec, const GuestCreateParams *params,
 /* Windows detects a rollback or a restore by the VM generation ID. */
 static gboolean gets_generation_id(const GuestSpec *spec)
 {
-    if (compat_emulates(COMPAT_NO_GENERATION_ID))
-        return FALSE;
     return spec->ostype && g_str_has_prefix(spec->ostype, "win");
 }
 

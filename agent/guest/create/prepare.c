@@ -89,8 +89,6 @@ static gboolean prepare_create_params(CreateRequest *create, GError **error)
     const GuestCreateParams with_defaults = guest_create_params(params);
     if (!check_root_disk_params(create->kind, with_defaults, error))
         return FALSE;
-    if (!guest_configure_check_release(create->request->agent, NULL, params, error))
-        return FALSE;
     return guest_configure_prepare_params(params, error);
 }
 
@@ -122,9 +120,6 @@ static gboolean prepare_creation_from_spec(CreateRequest *create, GError **error
                 error, WIRE_ERROR_PARAMS, key,
                 "'%s' cannot be given together with the parameter 'spec': put it into the spec",
                 key);
-
-    if (!guest_configure_check_release(create->request->agent, NULL, create->params, error))
-        return FALSE;
 
     g_autoptr(GuestSpec) spec = guest_configure_prepare_spec(
         create->request->agent, NULL, create->kind, create->params, error);

@@ -1,6 +1,5 @@
 #include "agent/guest/disks/last_copies.h"
 
-#include "agent/cluster/nodes.h"
 #include "agent/guest/inventory/guests.h"
 #include "agent/storage/catalog.h"
 #include "agent/storage/owner.h"
@@ -21,7 +20,7 @@
 WIRE_STRUCT(AddedParams, added_params, ADDED_PARAMS)
 
 /* suspended: it is no longer updated, because it has data that the guest lacks. */
-#define REPLICA(X) X(TEXT, node) X(BOOLEAN, suspended) X(BOOLEAN, too_old)
+#define REPLICA(X) X(TEXT, node) X(BOOLEAN, suspended)
 WIRE_STRUCT(Replica, replica_of, REPLICA)
 
 /* The members that this file needs of a ReplicatedDisk (agent/replication/context.h). */
@@ -64,12 +63,8 @@ void guest_last_copies_add_params(const Agent *agent, const char *id, json_t *pa
     g_autoptr(json_t) document = document_read(agent->store, path, NULL);
     g_autoptr(json_t) replicas = json_array();
     JSON_MEMBERS (node, copy, json_object_get(document, "copies")) {
-        g_autofree char *older =
-            cluster_nodes_find_lacking(agent->store, FEATURE_LAST_COPIES, node);
-        const Replica replica = {.node = node,
-                                 .suspended =
-                                     g_str_equal(wire_get_string(copy, "state", ""), "kept"),
-                                 .too_old = older != NULL};
+        const Replica replica = {
+            .node = node, .suspended = g_str_equal(wire_get_string(copy, "state", ""), "kept")};
         json_array_append_new(replicas, replica_of_json(&replica));
     }
     if (!json_array_size(replicas))
@@ -129,13 +124,6 @@ static gboolean plan_replica(const GuestContext *guest, GuestDeleteParams params
     }
     if (!is_last)
         return TRUE;
-
-    if (stays && replica.too_old)
-        return wire_fail(error, WIRE_ERROR_STATE,
-                         "cannot delete %s: its replica on %s may have the only copy of its "
-                         "data, and that node's release would delete it. Upgrade %s, or add "
-                         "--all-disks to delete the data too",
-                         guest->id, replica.node, replica.node);
 
     g_autofree char *why =
         g_strdup_printf("its replica on %s, which may be the only copy", replica.node);

@@ -1,7 +1,6 @@
 #include "agent/guest/disks/refs.h"
 
 #include "agent/cluster/cluster.h"
-#include "agent/cluster/nodes.h"
 #include "agent/guest/inventory/documents_private.h"
 #include "agent/guest/inventory/guests_private.h"
 #include "agent/guest/inventory/missing.h"
@@ -69,8 +68,6 @@ static void collect_online_members(ClusterPathUsage *refs, const Agent *agent)
             up && name ? membership_view_find_by_name(view, name) : NULL;
         if (!name || g_str_equal(name, refs->node))
             continue;
-        if (seen && seen->member && cluster_nodes_runs_prerelease(agent->store, name))
-            continue; /* a pre-0.1.0 node cannot be queried: use the store instead */
 
         if (seen && seen->member && cluster_manager_agent_is_silent(agent->cluster, seen->id))
             refs->unknown = g_strdup_printf(

@@ -11,7 +11,6 @@
 #include "backend/guest/missing_resources.h"
 #include "backend/storage/filesystem/layer.h"
 #include "backend/storage/handle.h"
-#include "backend/wire/compat.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -80,7 +79,7 @@ static void check_ports(const GuestHealthProbe *probe, json_t *obstacles)
 
 gboolean guest_health_should_reconnect(const GuestHealthProbe *probe)
 {
-    if (!probe->live || compat_emulates(COMPAT_DETACHED_PORT))
+    if (!probe->live)
         return FALSE;
 
     gboolean has_detached_port = FALSE;

@@ -1,6 +1,5 @@
 /* The guest table's access to the store: numbers, owners and metadata. */
 #include "agent/cluster/cluster.h"
-#include "agent/cluster/nodes.h"
 #include "agent/guest/inventory/documents_private.h"
 #include "agent/guest/inventory/guests_private.h"
 #include "agent/guest/inventory/missing.h"
@@ -207,11 +206,7 @@ gboolean guest_table_claim_number(GuestTable *table, GuestKind kind, int number,
 
 char *guest_table_get_snapshot_records(const GuestTable *table, int number)
 {
-    /* Do not trust the stored snapshot records while any agent is older than 0.3.0: those
-     * neither update them nor delete them with the guest. */
-    g_autofree char *older =
-        cluster_nodes_find_lacking(table->agent->store, FEATURE_SNAPSHOTS_FAIL_OVER, NULL);
-    return older ? NULL : guest_documents_dup_text(table->documents, number, "/snapshots");
+    return guest_documents_dup_text(table->documents, number, "/snapshots");
 }
 
 char *guest_table_get_guest_file_paths(const GuestTable *table, int number)

@@ -165,9 +165,6 @@ static StoreTransaction *build_pool_add_transaction(const Store *store, gpointer
     (void)json_object_update(merged, request->params);
     g_autoptr(json_t) pool = pool_settings_json(merged);
 
-    if (pool_is_private_or_has_quota(pool) &&
-        !resource_pool_check_node_versions(store, "a private pool or a quota", error))
-        return NULL;
     JSON_MEMBERS (key, value, pool)
         if (wire_parameter_find(request->method, key)->type == WIRE_TYPE_BYTES &&
             json_integer_value(value) < 1 << 20)

@@ -303,14 +303,6 @@ static gboolean check_can_replace(const Agent *agent, GuestRecoverParams params,
             "%s is online, so there is no original to replace. Delete a missing guest, and "
             "'gantry backup restore' gives it its name and number back",
             params.node);
-
-    g_autofree char *older =
-        cluster_nodes_find_lacking(agent->store, FEATURE_HELD_ORIGINALS, NULL);
-    if (older)
-        return wire_fail_field(error, WIRE_ERROR_PARAMS, "replace",
-                               "%s runs a version before 0.4.0, which would start an original "
-                               "beside its replacement: recover without --replace",
-                               older);
     return TRUE;
 }
 

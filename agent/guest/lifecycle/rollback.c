@@ -12,7 +12,6 @@
 #include "backend/guest/disks.h"
 #include "backend/storage/filesystem/layer.h"
 #include "backend/storage/snapshot.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
 #include "backend/wire/params/results.h"
@@ -135,17 +134,6 @@ static void collect_warning(const char *line, gpointer warnings)
         wire_array_add(warnings, line + strlen(JOB_WARNING));
 }
 
-/* Returns a copy of a rollback's parameters, with the default that `compat` chooses. */
-static json_t *apply_compat_default(const json_t *given)
-{
-    json_t *params = json_deep_copy(given);
-
-    if (compat_emulates(COMPAT_OLD_SETTINGS) &&
-        !guest_rollback_params(params).given.old_settings)
-        wire_set_boolean(params, "old_settings", TRUE);
-    return params;
-}
-
 /* task is NULL if the rollback is only planned, not run. */
 static gboolean build_rollback_plan(Rollback *rollback, const json_t *params,
                                     const TaskRequest *task, GError **error)
@@ -205,9 +193,8 @@ static gboolean build_rollback_plan(Rollback *rollback, const json_t *params,
 json_t *guest_rollback_plan(const GuestContext *guest, const json_t *params, GError **error)
 {
     g_auto(Rollback) rollback = {guest};
-    g_autoptr(json_t) effective = apply_compat_default(params);
 
-    if (!build_rollback_plan(&rollback, effective, NULL, error))
+    if (!build_rollback_plan(&rollback, params, NULL, error))
         return NULL;
     return json_incref(rollback.plan);
 }
@@ -264,13 +251,12 @@ gboolean guest_rollback_run(const TaskRequest *request, const GuestSettings *set
     const GuestHookTarget hooked = guest_task_get_hookscript_context(request, driver, settings);
     g_auto(Rollback) rollback = {&guest};
     g_autoptr(json_t) unused = NULL;
-    g_autoptr(json_t) params = apply_compat_default(request->params);
 
-    if (!build_rollback_plan(&rollback, params, request, error))
+    if (!build_rollback_plan(&rollback, request->params, request, error))
         return FALSE;
 
-    const gboolean done = guest_run_action_with_hookscript(&hooked, GUEST_ACTION_ROLLBACK,
-                                                           params, job, &unused, error);
+    const gboolean done = guest_run_action_with_hookscript(
+        &hooked, GUEST_ACTION_ROLLBACK, request->params, job, &unused, error);
     /* Reread the definition even on failure: if only the start failed, it was still rolled
      * back. */
     g_autoptr(GuestSpec) now = driver->get_spec(settings, request->native, TRUE, NULL);

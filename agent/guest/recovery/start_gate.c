@@ -1,7 +1,6 @@
 #include "agent/guest/recovery/start_gate.h"
 
 #include "agent/cluster/cluster.h"
-#include "agent/cluster/nodes.h"
 #include "agent/core/events.h"
 #include "agent/core/inventory.h"
 #include "agent/guest/inventory/guests_private.h"
@@ -381,22 +380,9 @@ static gboolean has_migrated(const GuestTable *table, int number)
     return guest_record(record).given.from;
 }
 
-/* node: NULL for all. A store that has the last node's upgrade also has each recovery that an
- * older release made without a mark. */
-static gboolean nodes_know_marks(const GuestTable *table, const char *node)
-{
-    g_autofree char *older =
-        cluster_nodes_find_lacking(table->agent->store, FEATURE_RECOVERY_MARKS, node);
-    return older == NULL;
-}
-
 gboolean start_gate_relies_on_marks(const GuestTable *table, int number)
 {
-    if (is_exempt(table, number) || has_migrated(table, number))
-        return FALSE;
-
-    g_autoptr(json_t) record = guest_documents_read_by_number(table->documents, number);
-    return nodes_know_marks(table, guest_record(record).node);
+    return !is_exempt(table, number) && !has_migrated(table, number);
 }
 
 static StartDoubt find_doubt(const GuestTable *table, const Guest *guest, const json_t *marks)
@@ -414,9 +400,6 @@ static StartDoubt find_doubt(const GuestTable *table, const Guest *guest, const 
         return START_DOUBT_MIGRATED;
     if (!marks)
         return START_DOUBT_UNREAD;
-
-    if (json_object_get(found.saved, number) && !nodes_know_marks(table, NULL))
-        return START_DOUBT_OLD_NODE;
     return START_DOUBT_NONE;
 }
 
@@ -434,23 +417,8 @@ const char *start_doubt_describe(StartDoubt doubt)
         [START_DOUBT_MARKED] = "it was recovered on another node",
         [START_DOUBT_MIGRATED] = "its former node may recover it from a backup",
         [START_DOUBT_UNREAD] = "a shared backup storage has not been read",
-        [START_DOUBT_OLD_NODE] = "a node with an older release may recover it from a backup",
     };
     return texts[doubt];
-}
-
-/* Returns what recovery.marks would, were there no marks. */
-static json_t *predict_marks(const Agent *agent, const json_t *backups)
-{
-    g_autoptr(json_t) storages = start_gate_list_mark_storages(agent, agent->node);
-    json_t *saved = json_object();
-
-    WIRE_EACH (backup_item, backup, backups) {
-        g_autofree char *number = g_path_get_basename(backup.guest);
-        if (wire_array_has(storages, backup.storage))
-            wire_set_string(saved, number, backup.storage);
-    }
-    return json_pack("{s:o}", "saved", saved);
 }
 
 static gboolean is_in_cluster(const Agent *agent)
@@ -460,7 +428,7 @@ static gboolean is_in_cluster(const Agent *agent)
 
 gboolean start_gate_advice_needs_backups(const Agent *agent)
 {
-    return is_in_cluster(agent) && !nodes_know_marks(agent->guests, NULL);
+    return FALSE;
 }
 
 json_t *start_gate_list_advice(const Agent *agent, const json_t *backups)
@@ -470,14 +438,13 @@ json_t *start_gate_list_advice(const Agent *agent, const json_t *backups)
     if (!is_in_cluster(agent))
         return advice;
 
-    g_autoptr(json_t) marks = predict_marks(agent, backups);
     HASH_EACH (const Guest, guest, table->by_native) {
         const json_t *item = inventory_find(agent->inventory, OBJECT_GUEST, guest->id);
         if (!guest_item(item).autostart || agent->supervisor->has(agent, guest))
             continue;
 
-        const StartDoubt doubt = find_doubt(table, guest, marks);
-        if (doubt == START_DOUBT_MIGRATED || doubt == START_DOUBT_OLD_NODE)
+        const StartDoubt doubt = find_doubt(table, guest, NULL);
+        if (doubt == START_DOUBT_MIGRATED)
             wire_array_add_printf(
                 advice,
                 "%s %s waits for quorum when %s boots, as %s. If it must "

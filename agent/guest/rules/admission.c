@@ -65,7 +65,7 @@ gboolean guest_check_spec_and_bridges(const GuestSpec *before, const GuestSpec *
     for (const GuestNicSpec *nic = after->nics; nic; nic = nic->next) {
         const GuestNicSpec *old = guest_spec_find_old_nic(before, after, nic);
         if ((!old || g_strcmp0(old->bridge, nic->bridge) != 0) &&
-            !guest_bridge_check_exists_if_strict(nic->bridge, error))
+            !guest_bridge_check_exists(nic->bridge, error))
             return FALSE;
     }
     return TRUE;

@@ -3,7 +3,6 @@
 #include "backend/base/each.h"
 #include "backend/base/error.h"
 #include "backend/net/link.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/params/guest.h"
 #include "backend/wire/remedy.h"
 
@@ -89,25 +88,19 @@ gboolean guest_bridge_check_exists(const char *name, GError **error)
     return found != NULL;
 }
 
-gboolean guest_bridge_check_exists_if_strict(const char *name, GError **error)
-{
-    return compat_emulates(COMPAT_MISSING_BRIDGE) || guest_bridge_check_exists(name, error);
-}
-
 gboolean guest_bridge_resolve(json_t *params, GError **error)
 {
     const char *name = guest_nic_add_params(params).bridge;
     if (name)
-        return guest_bridge_check_exists_if_strict(name, error);
+        return guest_bridge_check_exists(name, error);
 
-    const gboolean may_lack = compat_emulates(COMPAT_MISSING_BRIDGE);
-    g_autofree char *best = find_bridge(NULL, may_lack ? NULL : error);
-    if (!best && may_lack)
-        best = g_strdup("vmbr0");
+    g_autofree char *best = find_bridge(NULL, error);
+    if (!best)
+        return FALSE;
 
     json_object_update_new(params,
                            guest_nic_add_params_json(&(GuestNicAddParams){.bridge = best}));
-    return best != NULL;
+    return TRUE;
 }
 
 void guest_bridge_warn_of_nat(const char *name, const Job *job)

@@ -6,8 +6,6 @@
 /* Fails with WIRE_ERROR_NOT_FOUND, and a remedy, if this node has no such bridge. NULL and
  * "none" pass. Does not block. */
 gboolean guest_bridge_check_exists(const char *name, GError **error);
-/* Like guest_bridge_check_exists(), but accepts any name under COMPAT_MISSING_BRIDGE. */
-gboolean guest_bridge_check_exists_if_strict(const char *name, GError **error);
 /* Checks the bridge in the parameters of a task that adds a NIC. If there is none, sets vmbr0
  * or, failing that, the best other bridge. */
 gboolean guest_bridge_resolve(json_t *params, GError **error);

@@ -7,7 +7,6 @@
 #include "agent/storage/owner.h"
 #include "agent/task/agent_call.h"
 #include "backend/base/error.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
 #include "backend/wire/params/volume.h"
@@ -54,39 +53,11 @@ GuestContext guest_disk_context_from_task(const GuestCreation *creation)
                           creation->request->object, creation->request->native};
 }
 
-/* Returns FALSE if the volume is not borrowed, or stays with this guest. */
-static gboolean return_volume_to_lender(const GuestCreation *creation, const char *volume,
-                                        const char *disk)
-{
-    const VolumeRecord loan =
-        volume_record_find_loan(creation->volumes.catalog, volume, creation->request->object);
-    if (!loan.lender || g_str_equal(loan.lender, creation->request->object))
-        return FALSE;
-
-    const VolumeAssignParams params = {
-        .volume = volume, .owner = loan.lender, .disk = disk ? disk : loan.disk};
-    g_autoptr(GError) failure = NULL;
-    json_decref(task_call_agent(creation->request, "volume.assign",
-                                volume_assign_params_json(&params), &failure));
-    if (failure) {
-        job_warn(creation->job, "cannot return %s to %s: %s", volume, loan.lender,
-                 failure->message);
-        return FALSE;
-    }
-
-    job_log(creation->job, "%s is kept, and belongs to %s again", volume, loan.lender);
-    return TRUE;
-}
-
 void guest_creation_record_unused_volume(const GuestCreation *creation, const char *volume,
                                          const char *disk)
 {
     const GuestContext guest = guest_disk_context_from_task(creation);
     g_autoptr(GError) failure = NULL;
-
-    if (compat_emulates(COMPAT_BORROWED_DISK) &&
-        return_volume_to_lender(creation, volume, disk))
-        return;
 
     if (guest_owns_volume(&guest, volume))
         (void)guest_volume_assign_owner(creation->request, volume, disk, creation->job);

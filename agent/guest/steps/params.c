@@ -1,12 +1,10 @@
 #include "agent/guest/steps/params.h"
 
-#include "agent/cluster/nodes.h"
 #include "agent/guest/steps/metadata.h"
 #include "backend/base/error.h"
 #include "backend/base/text.h"
 #include "backend/guest/spec/fields.h"
 #include "backend/guest/spec/health_check.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
 
@@ -50,25 +48,8 @@ static json_t *hash_password(const char *password, const char *uuid, GError **er
     return hash;
 }
 
-/* Fills in the NIC defaults early, because scripts written for 0.1.0 read them from the task's
- * parameters. Does nothing except for guest.create, the only method with `type`. */
-static void set_nic_defaults(json_t *params)
-{
-    const GuestCreateParams given = guest_create_params(params);
-    if (!given.type || g_strcmp0(given.bridge, "none") == 0)
-        return;
-    g_autofree char *mac = guest_mac_new();
-    const gboolean dhcp =
-        g_str_equal(given.type, guest_kind_name(GUEST_KIND_CT)) && !given.address6;
-    (void)json_object_update_missing_new(
-        params, guest_create_params_json(
-                    &(GuestCreateParams){.mac = mac, .address = dhcp ? "dhcp" : NULL}));
-}
-
 gboolean guest_configure_prepare_params(json_t *params, GError **error)
 {
-    if (compat_emulates(COMPAT_CREATE_PARAMS))
-        set_nic_defaults(params);
     const char *password = guest_configure_params(params).password;
     const char *uuid = wire_get_string(guest_change_params(params).spec, "uuid", NULL);
     return guest_fields_check(params, error) &&
@@ -100,44 +81,6 @@ GuestSpec *guest_configure_prepare_spec(const Agent *agent, const Guest *guest, 
     (void)json_object_del(params, "password");
     json_object_set_new(params, "spec", guest_spec_to_json(spec));
     return g_steal_pointer(&spec);
-}
-
-static gboolean check_release_for_balloon(const Agent *agent, const Guest *guest,
-                                          const GuestCreateParams *given, GError **error)
-{
-    if (guest && guest->summary->balloons)
-        return TRUE;
-    if (!given->balloon_min && !json_object_get(given->spec, "balloon_min"))
-        return TRUE;
-
-    g_autofree char *older =
-        cluster_nodes_find_lacking(agent->store, FEATURE_AUTO_BALLOON, NULL);
-    if (older)
-        return wire_fail_field(error, WIRE_ERROR_STATE, "balloon_min",
-                               "balloon_min needs Gantry 0.5.0 on all nodes: upgrade %s first",
-                               older);
-    return TRUE;
-}
-
-gboolean guest_configure_check_release(const Agent *agent, const Guest *guest,
-                                       const json_t *params, GError **error)
-{
-    const GuestCreateParams given = guest_create_params(params);
-    if (!check_release_for_balloon(agent, guest, &given, error))
-        return FALSE;
-
-    const gboolean has_check =
-        guest && guest->summary->check && !health_check_is_of_image(guest->summary->check);
-    if (has_check || !wire_get_string(given.spec, "check", given.check))
-        return TRUE;
-
-    g_autofree char *older =
-        cluster_nodes_find_lacking(agent->store, FEATURE_GUEST_CHECKS, NULL);
-    if (older)
-        return wire_fail_field(error, WIRE_ERROR_STATE, "check",
-                               "a check needs Gantry 0.5.0 on all nodes: upgrade %s first",
-                               older);
-    return TRUE;
 }
 
 const WireParameter *guest_configure_find_field(const char *name)

@@ -10,11 +10,6 @@
  * replaces a password with its hash. */
 gboolean guest_configure_prepare_params(json_t *params, GError **error);
 
-/* Refuses a new health check, as a field or in `spec`, while a node would not run it and its
- * Proxmox API could not read the guest. guest is NULL for a new guest. */
-gboolean guest_configure_check_release(const Agent *agent, const Guest *guest,
-                                       const json_t *params, GError **error);
-
 /* Prepares a task's parameter `spec` in the agent: merges in the parameter `password`, and
  * removes the fields that belong in the guest's metadata (steps/metadata.h). guest is NULL
  * for a new guest. Returns the spec. */

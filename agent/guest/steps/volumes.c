@@ -17,7 +17,6 @@
 #include "backend/storage/image/copy.h"
 #include "backend/storage/snapshot.h"
 #include "backend/storage/tree/tree.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/struct.h"
 #include "backend/wire/values/volume_name.h"
 
@@ -364,7 +363,7 @@ gboolean guest_volumes_copy(GuestVolumes *volumes, const char *storage, const ch
     }
 
     GuestKind kind;
-    if (volumes->in_folder && g_str_equal(use, "disk") && !compat_emulates(COMPAT_DISK_PATHS))
+    if (volumes->in_folder && g_str_equal(use, "disk"))
         (void)guest_id_parse(volumes->guest, &kind, &spec.folder);
     g_autofree char *name = find_free_name(driver, &config, volumes, use, spec, error);
     if (!name)

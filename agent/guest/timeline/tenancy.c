@@ -20,7 +20,7 @@ struct Tenancy {
 #define METADATA(X) X(TEXT, pool) X(JSON, tenancy) X(NUMBER, changed)
 WIRE_STRUCT(Metadata, metadata_of, METADATA)
 
-/* It names the pool, because an older agent moves a guest without renewing it. */
+/* It names the pool, because a move stored before 0.5.0 has not renewed it. */
 #define STAMP(X) X(STRING, pool) X(NUMBER, since)
 WIRE_STRUCT(Stamp, stamp_of, STAMP)
 

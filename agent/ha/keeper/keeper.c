@@ -31,8 +31,8 @@ static const char NOT_LISTED[] =
     "the node is not listed in corosync.conf, so it gets no lease. Check its name against "
     "'gantry cluster status' on another node";
 
-/* State that must outlive this process, kept in a mapped file. Version 0.1.0 writes only the
- * first three fields, so the others are 0 after an upgrade. */
+/* State that must outlive this process, kept in a mapped file. It only grows: fields that
+ * the previous keeper lacked are 0. */
 typedef struct {
     guint32 session, is_held; /* is_held: the node has an HA lease, even one that is ending */
     gint64 begin;
@@ -193,7 +193,7 @@ static void inherit_watchdogs(Keeper *keeper)
 
     if (told.device)
         fence_inherit(keeper->fence, told.device, TRUE);
-    else if (!told.given.devices) /* version 0.1.0 */
+    else if (!told.given.devices) /* the previous keeper has saved none */
         fence_inherit(keeper->fence, WIRE_OR(members, watchdog, "/dev/watchdog"), TRUE);
 }
 
@@ -253,20 +253,14 @@ static int peer_index(const HaLeaseTransport *net, const char *name)
     return -1;
 }
 
-/* Returns the lease times sent by the agent; version 0.1.0 sends them inside "members". For
- * *before, see lease_init(). */
+/* Returns the lease times sent by the agent. For *before, see lease_init(). */
 static LeaseTimes configured_ha_lease_durations(const Keeper *keeper, gint64 *before)
 {
-    const KeeperRequest told = keeper_request(keeper->told);
-    const KeeperMembers members = keeper_members(told.members);
-    const KeeperTimes times = keeper_times(told.lease);
+    const KeeperTimes times = keeper_times(keeper_request(keeper->told).lease);
 
-    gint64 time = WIRE_OR(members, lease, 10);
-    gint64 longest = WIRE_OR(members, longest, 10);
-    *before = LEASE_S(WIRE_OR(times, before, longest));
-    return (LeaseTimes){LEASE_S(WIRE_OR(times, wanted, time)),
-                        LEASE_S(WIRE_OR(times, usual, time)),
-                        LEASE_S(WIRE_OR(times, allowed, longest))};
+    *before = LEASE_S(WIRE_OR(times, before, 10));
+    return (LeaseTimes){LEASE_S(WIRE_OR(times, wanted, 10)), LEASE_S(WIRE_OR(times, usual, 10)),
+                        LEASE_S(WIRE_OR(times, allowed, 10))};
 }
 
 static void apply_ha_lease_durations(Keeper *keeper)
@@ -404,8 +398,6 @@ static void apply_ha_settings_from_agent(Keeper *keeper, const json_t *request)
     (void)store_value_if_changed(keeper, request, "devices");
 
     const KeeperRequest update = keeper_request(request);
-    if (update.members && !update.lease)
-        times |= json_object_del(keeper->told, "lease") == 0;
 
     if (members)
         apply_cluster_member_list(keeper, keeper_members(update.members));

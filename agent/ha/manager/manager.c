@@ -534,8 +534,8 @@ static void probe_nodes_if_due(HaManager *manager, const HaView *view)
                                                    .user = manager});
 }
 
-/* Deletes the orphaned HA documents of a guest that was deleted after its node left, or that an
- * agent of version 0.1.0 removed from HA. */
+/* Deletes the orphaned HA documents of a guest that was deleted after its node left, or that is
+ * not under HA. */
 static void delete_orphaned_ha_documents(Store *store, const char *folder)
 {
     DOCUMENT_EACH (document, store, folder) {

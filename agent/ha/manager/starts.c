@@ -60,7 +60,7 @@ static void on_nvram_and_tpm_restored(gpointer lacks_copy, const GError *error, 
     if (lacks_copy && entry)
         event_log_add(agent->events, EVENT_WARNING, entry->document->id, "ha",
                       "%s moves to %s without its UEFI variables or TPM state: the cluster has "
-                      "no copy, as the guest never ran or its node had an older version",
+                      "no copy, as the guest never ran",
                       entry->document->name, agent->node);
 
     if (error)

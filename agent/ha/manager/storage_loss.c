@@ -99,7 +99,7 @@ void ha_storage_exclude_faulty_nodes(const HaEntry *entry, PlacementGuest *guest
         }
 }
 
-/* Agents before 0.3.0 do not publish the state of their storages. */
+/* The other node must have published the state of its storages. */
 static gboolean can_run_elsewhere(const HaEntry *entry, const HaView *view)
 {
     const HaGuest guest = ha_view_build_guest_state(entry);

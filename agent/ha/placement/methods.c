@@ -116,7 +116,7 @@ void ha_placement_set_unmet_guest_needs(const HaManager *manager, const json_t *
 
         guest->gaps[i].disks = disks;
         guest->gaps[i].disks_absent = disks != look.unreached && disks != look.shared;
-        if (look.lacks) /* an older node does not know all that it lacks */
+        if (look.lacks)
             guest->gaps[i].others = look.lacks;
         guest->gaps[i].unknown = json_object_size(answer) == 0;
     }
@@ -283,16 +283,10 @@ static void record_obstacles_of_nodes(const GuestPlaceNewParams *params, const j
         const json_t *answer = json_object_get(answers, cluster->nodes[i].name);
         const json_t *obstacles =
             node_admission(json_object_get(answer, "guest.place_new")).obstacles;
-        const json_t *links = json_object_get(json_object_get(answer, "link.list"), "links");
-        if (!obstacles && !links)
+        if (!obstacles)
             continue;
 
-        /* A node before 0.4.0 reports only its links. */
-        gboolean has_bridge = !wire_array_find(obstacles, "code", OBSTACLE_NETWORK);
-        if (!obstacles)
-            has_bridge = json_list_has_usable_item_named(links, params->bridge);
-
-        if (!has_bridge)
+        if (wire_array_find(obstacles, "code", OBSTACLE_NETWORK))
             no_bridge |= 1U << i;
         else if (wire_array_find(obstacles, "code", OBSTACLE_VLAN))
             no_vlans |= 1U << i;
@@ -314,8 +308,6 @@ static void add_admission_calls(const GuestPlaceNewParams *params, json_t *calls
     const GuestPlaceNewParams question = {
         .type = params->type, .bridge = params->bridge, .vlan = params->vlan, .here = true};
     json_object_set_new(calls, "guest.place_new", guest_place_new_params_json(&question));
-    if (params->bridge)
-        json_object_set_new(calls, "link.list", json_object());
 }
 
 static void find_missing_resources(const Agent *agent, const GuestPlaceNewParams *params,

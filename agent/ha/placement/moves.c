@@ -377,30 +377,6 @@ static void on_node_replies(const json_t *answers, gpointer user)
                             migration_planning_job_free);
 }
 
-static gboolean may_plan_moves(const Agent *agent, const ClusterMovesParams *params,
-                               GError **error)
-{
-    g_autofree char *older = cluster_nodes_find_lacking(agent->store, FEATURE_PLACEMENT, NULL);
-    if (!ha_placement_is_ready(agent, error))
-        return FALSE;
-    if (older)
-        return wire_fail(error, WIRE_ERROR_STATE,
-                         "%s runs version 0.1.0, which can't take part in planned migrations: "
-                         "upgrade it first",
-                         older);
-
-    if (!params->above)
-        return TRUE;
-
-    g_autofree char *lacking =
-        cluster_nodes_find_lacking(agent->store, FEATURE_LASTING_LOAD, NULL);
-    if (lacking)
-        return wire_fail_field(error, WIRE_ERROR_STATE, "above",
-                               "above needs Gantry 0.5.0 on all nodes: upgrade %s first",
-                               lacking);
-    return TRUE;
-}
-
 /* A new migration plan would be stale while a node is still migrating guests for another. */
 static gboolean may_run_moves(const Agent *agent, GError **error)
 {
@@ -434,7 +410,7 @@ void ha_placement_serve_migrations_plan(Request *request)
 {
     const ClusterMovesParams params = cluster_moves_params(request->params);
     GError *error = NULL;
-    if (!may_plan_moves(request->agent, &params, &error)) {
+    if (!ha_placement_is_ready(request->agent, &error)) {
         request_fail(request, error);
         return;
     }

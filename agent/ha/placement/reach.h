@@ -11,7 +11,7 @@
 #include "backend/wire/struct.h"
 
 /* One node's reply to recovery.look for one guest. shared: disks on shared storage that its
- * replica of the guest needs but cannot access. Version 0.1.0 reports only disks. */
+ * replica of the guest needs but cannot access. */
 #define HA_GUEST_PROBE(X)                                                                      \
     X(STRING, obstacle) X(STRING, unreached) X(STRING, shared) X(STRING, lacks)
 WIRE_STRUCT(HaGuestProbe, ha_guest_probe, HA_GUEST_PROBE)

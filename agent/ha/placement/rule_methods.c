@@ -1,5 +1,4 @@
 /* rule.list, rule.add, rule.set and rule.remove. */
-#include "agent/cluster/nodes.h"
 #include "agent/ha/manager/private.h"
 #include "agent/rpc/handlers.h"
 #include "agent/store/document.h"
@@ -256,18 +255,11 @@ StoreTransaction *ha_rules_build_removal(const Store *store, gpointer user, GErr
 static gboolean check_rule_change(const Request *request, GError **error)
 {
     const char *name = rule_set_params(request->params).name;
-    g_autofree char *older =
-        cluster_nodes_find_lacking(request->agent->store, FEATURE_PLACEMENT, NULL);
 
     if (!g_regex_match_simple("\\A[A-Za-z0-9][A-Za-z0-9_.-]*\\z", name, 0, 0))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "name",
                                "a rule name must begin with a letter or digit, and contain "
                                "only letters, digits, dots, dashes and underscores");
-    if (older)
-        return wire_fail(
-            error, WIRE_ERROR_STATE,
-            "%s runs version 0.1.0, which would not enforce placement rules: upgrade it first",
-            older);
     return ha_placement_is_ready(request->agent, error);
 }
 

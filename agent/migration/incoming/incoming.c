@@ -4,7 +4,6 @@
 #include "agent/migration/directory.h"
 #include "agent/migration/incoming/plan.h"
 #include "agent/migration/incoming/private.h"
-#include "agent/migration/legacy.h"
 #include "agent/migration/rsync.h"
 #include "backend/base/error.h"
 #include "backend/base/error_reason.h"
@@ -224,8 +223,6 @@ static json_t *handle_allocate_images(Incoming *incoming, const MigrationCommand
                                       GError **error)
 {
     const MigrationOffer *offer = incoming->offer;
-    if (!legacy_allow_prerelease_qemu_sockets(&incoming->route, offer, incoming->gid, error))
-        return NULL;
 
     PTR_EACH (const MigrationDisk, disk, offer->disks)
         if (migration_disk_is_live_mirrored(offer, incoming->verdict, disk) &&
@@ -539,8 +536,7 @@ static gboolean ask_source_who_has_guest(Incoming *incoming, SourceAnswer *sourc
         g_autoptr(GError) failure = NULL;
         MigrationOutcome found = {0};
         gboolean answer = migration_peer_query_guest_state(
-            &incoming->route, offer->kind, offer->native, offer->streams ? offer->id : NULL,
-            &found, &failure);
+            &incoming->route, offer->kind, offer->native, offer->id, &found, &failure);
 
         gboolean has = WIRE_OR(found, defined, true);
         /* While the source's task is running, it may be about to release the guest. */

@@ -300,16 +300,12 @@ static void plan_disk_copy_to_storage(const Planner *planner, const MigrationDis
         return;
     }
 
-    /* A source running 0.1.0 sends a VM's disks as files and must know their paths in
-     * advance. */
-    if (!name && !tree && (!to->format || !planner->offer->streams)) {
+    if (!name && !tree && !to->format) {
         if (is_file_based(driver))
             plan_disk_copy_as_plain_file(planner, disk, &config, to);
         else
             add_disk_copy_obstacle(planner, disk, "choose a storage that holds files",
-                                   to->format
-                                       ? "its node runs Gantry 0.1.0, which sends only files"
-                                       : "only qcow2 and raw disks can become volumes");
+                                   "only qcow2 and raw disks can become volumes");
         return;
     }
 
@@ -540,6 +536,7 @@ MigrationVerdict *incoming_plan_migration(const GuestSettings *settings,
     g_autoptr(MigrationVerdict) verdict = migration_verdict_new();
     g_autoptr(GPtrArray) spaces = g_ptr_array_new_with_free_func(target_storage_info_destroy);
     const Planner planner = {settings->storages, offer, verdict, spaces};
+    /* A source with 0.5.0 refuses a target that does not state these. */
     verdict->streams = TRUE;
     verdict->applications = TRUE;
 

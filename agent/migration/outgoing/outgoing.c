@@ -3,7 +3,6 @@
 #include "agent/guest/steps/start.h"
 #include "agent/guest/steps/vnets.h"
 #include "agent/migration/directory.h"
-#include "agent/migration/legacy.h"
 #include "agent/migration/outgoing/private.h"
 #include "agent/replication/lost_disks.h"
 #include "agent/replication/tasks.h"
@@ -257,19 +256,13 @@ static void check_disks_to_copy_exist(const Outgoing *outgoing)
 
 static void check_disk_destinations(const Outgoing *outgoing)
 {
-    if (!outgoing->verdict->streams)
-        legacy_check_migration_to_0_1_0(outgoing->driver, outgoing->offer, outgoing->route.node,
-                                        outgoing->verdict);
-    if (!outgoing->verdict->applications)
-        legacy_check_migration_to_0_3_0(outgoing->driver, outgoing->offer, outgoing->route.node,
-                                        outgoing->verdict);
     outgoing_migration_check_volumes(outgoing);
     outgoing_migration_check_unreplicated_disks(outgoing);
     check_disks_to_copy_exist(outgoing);
 }
 
-/* `replica rm` has not waited for a node that was absent, slow or older than 0.5.0. The volumes
- * have the names that the migration needs; if they outlast the wait, the verdict names them. */
+/* `replica rm` has not waited for a node that was absent or slow. The volumes have the names
+ * that the migration needs; if they outlast the wait, the verdict names them. */
 static MigrationVerdict *ask_target_for_verdict(const Outgoing *outgoing, PeerSession *session,
                                                 GError **error)
 {
@@ -297,13 +290,6 @@ static gboolean check_migration_on_target(const Outgoing *outgoing, GError **err
     g_auto(PeerSession) own = {0};
     PeerSession *session = outgoing->session ? outgoing->session : &own;
     session->to = migration_peer_get_connect_params(&outgoing->route);
-
-    gboolean preview;
-    if (!peer_session_detect_prerelease_node(session, &preview, error))
-        return FALSE;
-    if (preview && !legacy_prerelease_can_receive_guest(outgoing->offer, outgoing->route.node,
-                                                        outgoing->verdict))
-        return TRUE;
 
     g_autoptr(MigrationVerdict) theirs = ask_target_for_verdict(outgoing, session, error);
     if (!theirs)
@@ -403,7 +389,7 @@ static gboolean check_migration_on_both_nodes(Outgoing *outgoing, GError **error
         return FALSE;
     outgoing->mode = offer->mode;
     offer->document = json_deep_copy(outgoing->context.document);
-    offer->streams = TRUE;
+    offer->streams = TRUE; /* a target with 0.5.0 reads it */
     offer->shared_disks = shared_disks;
     if (shared_disks)
         exclude_multi_guest_disks_from_copy(outgoing, spec);

@@ -41,11 +41,8 @@ json_t *outgoing_find_kept_paths(const struct GuestSettings *settings,
 /* Whether a live migration that copies the volume can take its snapshots along. */
 gboolean outgoing_can_mirror_with_snapshots(const struct VolumeHandle *volume);
 
-/* The rules for a guest with snapshots and a replica by blocks, which gets them only from the
- * migration. They add an obstacle: for a target whose release cannot take them, and for a
- * volume that cannot send them. */
-void outgoing_refuse_snapshots_to_older_replica(const char *node,
-                                                struct MigrationVerdict *verdict);
+/* The rule for a guest with snapshots and a replica by blocks, which gets them only from the
+ * migration. Adds an obstacle for a volume that cannot send them. */
 gboolean outgoing_check_snapshots_reach_replica(const struct VolumeHandle *volume,
                                                 struct MigrationVerdict *verdict);
 

@@ -41,8 +41,7 @@ typedef struct {
     gint64 stopped_at;         /* monotonic time of the guest's stop; 0: not stopped */
     gboolean copies_snapshots; /* the target's replica lacks the guest's snapshots */
     struct {
-        gboolean is_supported; /* by the target */
-        GThread *thread;       /* the mirror thread; sole user of `control` while it runs */
+        GThread *thread; /* the mirror thread; sole user of `control` while it runs */
         GAsyncQueue *stop;
     } mirror; /* to a replica */
 } Outgoing;

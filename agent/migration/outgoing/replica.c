@@ -13,7 +13,6 @@
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/wire/message.h"
-#include "backend/wire/release/features.h"
 
 #include <sys/socket.h>
 #include <unistd.h>
@@ -57,14 +56,6 @@ void outgoing_migration_check_unreplicated_disks(const Outgoing *outgoing)
     }
 }
 
-void outgoing_refuse_snapshots_to_older_replica(const char *node, MigrationVerdict *verdict)
-{
-    migration_add_obstacle(verdict, "upgrade that node, or delete the snapshots",
-                           "its replica on %s does not have its snapshots, and a node before "
-                           "%s cannot take them",
-                           node, feature_get_release(FEATURE_SNAPSHOTS_TO_REPLICA));
-}
-
 gboolean outgoing_check_snapshots_reach_replica(const VolumeHandle *volume,
                                                 MigrationVerdict *verdict)
 {
@@ -81,10 +72,6 @@ gboolean outgoing_check_snapshots_reach_replica(const VolumeHandle *volume,
 static void check_snapshots_follow(const Outgoing *outgoing)
 {
     MigrationVerdict *verdict = outgoing->verdict;
-    if (!outgoing->context.takes_snapshots) {
-        outgoing_refuse_snapshots_to_older_replica(outgoing->route.node, verdict);
-        return;
-    }
 
     PTR_EACH (const MigrationDisk, disk, outgoing->offer->disks) {
         const VolumeHandle *volume = get_volume(outgoing, EACH_INDEX(disk));
@@ -276,7 +263,6 @@ gboolean outgoing_update_replica_on_target(Outgoing *outgoing, gboolean runs, GE
         ReplicaRun run = {.tracks = outgoing->mode == MIGRATION_LIVE};
         if (!run_replication(outgoing, &run, error))
             return FALSE;
-        outgoing->mirror.is_supported = run.can_mirror;
         if (run.bytes < FEW_BYTES)
             break;
     }
@@ -333,8 +319,6 @@ static gpointer run_replica_mirror_loop(gpointer data)
 
 void outgoing_migration_start_disk_mirror(Outgoing *outgoing)
 {
-    if (!outgoing->mirror.is_supported)
-        return;
     outgoing->mirror.stop = g_async_queue_new();
     outgoing->mirror.thread = g_thread_new("replica-mirror", run_replica_mirror_loop, outgoing);
 }

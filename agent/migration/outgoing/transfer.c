@@ -2,12 +2,11 @@
  *
  *   QEMU's mirror    disks of a live migration (mirror.h); their snapshots are sent first
  *   rsync            trees without snapshots, copied mostly while the guest runs (rsync.h)
- *   byte for byte    disks that are neither raw nor qcow2, and any disk for 0.1.0 (file.h)
+ *   byte for byte    disks that are neither raw nor qcow2 (file.h)
  *   storage_send_volume()   all others, with their snapshots
  */
 #include "agent/migration/directory.h"
 #include "agent/migration/file.h"
-#include "agent/migration/legacy.h"
 #include "agent/migration/mirror.h"
 #include "agent/migration/outgoing/private.h"
 #include "agent/migration/rsync.h"
@@ -152,12 +151,7 @@ static gboolean rsync_rootfs(Transfer *transfer, GError **error)
                                  .activity = transfer->pass.activity,
                                  .job = outgoing->job},
         &failure);
-    if (!finish_transfer_and_await_reply(transfer, failure, error))
-        return FALSE;
-
-    if (migration_reply(transfer->reply).given.warnings)
-        return TRUE;
-    return legacy_check_target_keeps_file_attrs(&outgoing->route, disk, extras, error);
+    return finish_transfer_and_await_reply(transfer, failure, error);
 }
 
 /* ---- all disks ---- */
@@ -270,11 +264,7 @@ static gboolean prepare_live_migration(Outgoing *outgoing, GError **error)
     if (outgoing->context.replica && !update_and_activate_replica(outgoing, TRUE, error))
         return FALSE;
 
-    if (outgoing->verdict->streams)
-        return outgoing_migration_request_precheck(outgoing, "images", error);
-    g_autoptr(json_t) done =
-        outgoing_migration_call_target(outgoing, (MigrationCommand){"images"}, error);
-    return done != NULL;
+    return outgoing_migration_request_precheck(outgoing, "images", error);
 }
 
 static gboolean migrate_live(Outgoing *outgoing, GuestLiveMigration live, GError **error)

@@ -111,8 +111,7 @@ static void check_volume_can_be_sent(const Outgoing *outgoing, const MigrationDi
         migration_add_obstacle(verdict, "move it into a storage with 'gantry guest disk-move'",
                                "disk %s (%s) is a device of this node that is in no storage",
                                disk->target, disk->path);
-    else if (count && options.in_use &&
-             (!verdict->streams || !outgoing_can_mirror_with_snapshots(volume)))
+    else if (count && options.in_use && !outgoing_can_mirror_with_snapshots(volume))
         migration_add_obstacle(
             verdict,
             "migrate it with --restart or while it is shut down, or delete the snapshots",
