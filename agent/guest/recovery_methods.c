@@ -248,6 +248,14 @@ static void on_rivals_known(const GError *refusal, gpointer request)
         request_reply_with_result(request, json_object());
 }
 
+/* A site restores a guest over its original, and plans that while the original is still held. */
+static SiteHold weakest_hold_that_counts(const GuestMayRunParams *params)
+{
+    if (!params->restores)
+        return SITE_HOLD_ARRIVING;
+    return params->plan ? SITE_HOLD_FOREIGN : SITE_HOLD_LEAVING;
+}
+
 static void serve_may_run(Request *request)
 {
     const GuestMayRunParams params = guest_may_run_params(request->params);
@@ -256,7 +264,7 @@ static void serve_may_run(Request *request)
         .name = WIRE_OR(params, name, "the guest"),
         .writer = {.native = params.native, .uuid = params.uuid, .disks = params.disks},
         .starts = !params.plan,
-        .least = params.restores ? SITE_HOLD_LEAVING : SITE_HOLD_ARRIVING};
+        .least = weakest_hold_that_counts(&params)};
     guest_rivals_ask(request->agent->guests, &contender, on_rivals_known, request);
 }
 

@@ -126,6 +126,22 @@ def omitted_vm_disk(lab):
                      lab.try_run("qemu-io", "-c", "read -P 7 0 64k", last_disk(paris)["where"], node=paris.node))
 
 
+def running_vm_returns(lab):
+    berlin, paris = lab.berlin, lab.paris
+    with Pair(lab, berlin, paris) as pair:
+        berlin.create_blank_vm("db", start=True)
+        pair.add()
+        berlin.back_up()
+        berlin.lose_power()
+        result_of(paris.recover())
+        paris.rpc.await_tasks()
+        berlin.power_on()
+        paris.back_up()
+
+        plan = paris.hand_over("db", plan=True)
+        check("the hold of its original is no obstacle to a running VM's return", plan["state"] == "done", plan)
+
+
 def data_in_no_backup(lab):
     berlin, paris = lab.berlin, lab.paris
     with Pair(lab, berlin, paris) as pair:
@@ -358,6 +374,7 @@ def partial_backup(lab):
             same("which chooses that one", backup, paris.plan(at=moment)["db"].get("backup"))
 
 
-lib.run_cases([read_only_storage, full_storage, originals, omitted_data, omitted_vm_disk, data_in_no_backup,
+lib.run_cases([read_only_storage, full_storage, originals, omitted_data, omitted_vm_disk, running_vm_returns,
+               data_in_no_backup,
                return_without_disk, only_copy, deleted_guest, other_writers, older_job, namespace_of_storage,
                partial_backup], nodes=2, prepare=prepare)
