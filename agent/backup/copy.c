@@ -198,10 +198,11 @@ static gboolean is_of_named_guest(const CopyRun *run, const Backup *backup)
             continue;
 
         const ClusterGuestItem guest = find_guest(run, word);
-        const char *name = backup_origin_of(backup).name;
+        const BackupOrigin origin = backup_origin_of(backup);
+        const char *name = origin.name;
         if (!guest.json || !name)
             return TRUE;
-        if (g_str_equal(guest.id, backup_group_guest_id(backup->group)) &&
+        if (g_str_equal(guest.id, backup_origin_get_present_id(run->claims, &origin)) &&
             g_str_equal(guest.name, name))
             return TRUE;
     }
@@ -263,11 +264,13 @@ static void copy_backup_group(CopyRun *run, const GPtrArray *source_backups, dou
 
 static gboolean is_guest_selected(const CopyRun *run, const Backup *newest, GHashTable *found)
 {
+    const BackupOrigin origin = backup_origin_of(newest);
     gboolean chosen = run->params.guests.count == 0;
     STRINGS_EACH (guest, run->params.guests) {
         const char *id = find_guest(run, guest).id;
         if (is_backup_called(newest, guest) ||
-            g_strcmp0(id, backup_group_guest_id(newest->group)) == 0) {
+            g_strcmp0(id, backup_group_guest_id(newest->group)) == 0 ||
+            g_strcmp0(id, backup_origin_get_present_id(run->claims, &origin)) == 0) {
             g_hash_table_add(found, g_strdup(guest));
             chosen = TRUE;
         }

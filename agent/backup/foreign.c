@@ -5,6 +5,7 @@
 #include "agent/rpc/roles.h"
 #include "agent/store/document.h"
 #include "agent/store/guest_record.h"
+#include "agent/store/paths.h"
 #include "backend/guest/spec/traits.h"
 #include "backend/wire/params/backup.h"
 #include "backend/wire/params/results.h"
@@ -43,6 +44,33 @@ static json_t *read_identities(const Agent *agent, const char *guest)
     return identities;
 }
 
+static void add_former_ids(json_t *renumbered, const GuestRecord *record, int number)
+{
+    g_autofree char *id = g_strdup_printf("%s/%d", record->kind, number);
+    STRINGS_EACH (former, record->former_ids) {
+        if (!json_object_get(renumbered, former))
+            json_object_set_new(renumbered, former, json_object());
+        wire_set_string(json_object_get(renumbered, former), record->identity, id);
+    }
+}
+
+static json_t *read_renumbered(const Store *store)
+{
+    json_t *renumbered = json_object();
+    DOCUMENT_EACH (document, store, GUEST_DOCUMENTS_FOLDER) {
+        const char *rest;
+        const int number = guest_store_path_parse(document->path, &rest);
+        if (!number || *rest)
+            continue;
+
+        g_autoptr(json_t) content = document_parse(document->content);
+        const GuestRecord record = guest_record(content);
+        if (record.identity)
+            add_former_ids(renumbered, &record, number);
+    }
+    return renumbered;
+}
+
 json_t *backup_claims_read(const Agent *agent, const char *guest)
 {
     g_autofree char *cluster = backup_cluster_id(agent->store);
@@ -51,6 +79,7 @@ json_t *backup_claims_read(const Agent *agent, const char *guest)
     g_autoptr(json_t) identities = read_identities(agent, guest);
     g_autoptr(json_t) doubted = guest ? NULL : guest_identity_list_doubted(agent->guests);
     g_autoptr(json_t) partings = cluster_partings_read(agent->store);
+    g_autoptr(json_t) renumbered = read_renumbered(agent->store);
     const gboolean is_cut_off =
         !store_is_standalone(agent->store) && store_state(agent->store) != STORE_WORKING;
 
@@ -59,6 +88,7 @@ json_t *backup_claims_read(const Agent *agent, const char *guest)
                                               .adopted = adopted,
                                               .doubted = doubted,
                                               .partings = partings,
+                                              .renumbered = renumbered,
                                               .cut_off = is_cut_off ? agent->node : NULL});
 }
 
@@ -66,6 +96,33 @@ guint64 backup_adoptions_get_revision(const Agent *agent)
 {
     g_autofree char *path = format_adoptions_path(agent->store);
     return document_get_store_revision(agent->store, path);
+}
+
+/* Returns the present ID of the backup's guest, if that has been renumbered since; or NULL. */
+static const char *find_renumbered(const json_t *claims, const BackupOrigin *origin)
+{
+    if (!origin->identity)
+        return NULL;
+
+    const json_t *by_identity =
+        json_object_get(backup_claims(claims).renumbered, backup_group_guest_id(origin->group));
+    return wire_get_string(by_identity, origin->identity, NULL);
+}
+
+const char *backup_origin_get_present_id(const json_t *claims, const BackupOrigin *origin)
+{
+    const char *id = find_renumbered(claims, origin);
+    return id ? id : backup_group_guest_id(origin->group);
+}
+
+json_t *backup_claims_list_former_ids(const json_t *claims, const char *guest)
+{
+    json_t *ids = json_array();
+    JSON_MEMBERS (former, by_identity, backup_claims(claims).renumbered)
+        JSON_MEMBERS (identity, id, by_identity)
+            if (g_strcmp0(json_string_value(id), guest) == 0 && !g_str_equal(former, guest))
+                wire_array_add(ids, former);
+    return ids;
 }
 
 gboolean backup_origin_is_adopted(const json_t *claims, const BackupOrigin *origin)
@@ -91,7 +148,8 @@ gboolean backup_origin_is_foreign(const json_t *claims, const BackupOrigin *orig
     /* A restore keeps the UUID, so here that proves nothing. */
     const GuestMatch match = guest_compare(&(GuestEvidence){.identity = identity},
                                            &(GuestEvidence){.identity = origin->identity});
-    if (match == GUEST_MATCH_SAME && !has_parted)
+    const gboolean is_known = match == GUEST_MATCH_SAME || find_renumbered(claims, origin);
+    if (is_known && !has_parted)
         return FALSE;
 
     return !backup_origin_is_adopted(claims, origin);

@@ -2,10 +2,10 @@
  *
  * A restore keeps a guest's number and UUID, but gives it a new identity. So a backup is
  * foreign if it records another cluster, and another identity than that of the guest that has
- * its ID here. A foreign backup can be listed, restored, copied and deleted by name. Nothing
- * prunes it, or counts it for a guest. A backup that records no cluster is never foreign.
- * Where both sides of a split may have the guest (cluster/store/parting.h), the identity proves
- * nothing.
+ * its ID here, or had it until a join. A foreign backup can be listed, restored, copied and
+ * deleted by name. Nothing prunes it, or counts it for a guest. A backup that records no
+ * cluster is never foreign. Where both sides of a split may have the guest
+ * (cluster/store/parting.h), the identity proves nothing.
  *
  * An adoption makes a guest's foreign backups count as this cluster's, on every storage:
  *
@@ -25,10 +25,12 @@
  * guests keep their identities. identities: by guest ID. adopted: the document above.
  * doubted: the IDs of guests whose backups nothing prunes (guest/inventory/identity.h).
  * partings: from cluster_partings_read(). cut_off: this node's name, if it has no quorum.
+ * renumbered: {FORMER ID: {IDENTITY: ID}}, of all guests that a join has renumbered.
  * `claims` is any object with these members, such as a task's parameters. */
 #define BACKUP_CLAIMS(X)                                                                       \
     X(STRING, cluster)                                                                         \
-    X(JSON, identities) X(JSON, adopted) X(JSON, doubted) X(JSON, partings) X(STRING, cut_off)
+    X(JSON, identities)                                                                        \
+    X(JSON, adopted) X(JSON, doubted) X(JSON, partings) X(STRING, cut_off) X(JSON, renumbered)
 WIRE_STRUCT(BackupClaims, backup_claims, BACKUP_CLAIMS)
 
 /* Returns BackupClaims.cluster (g_free). */
@@ -38,7 +40,12 @@ json_t *backup_claims_read(const Agent *agent, const char *guest);
 /* Changes with each adoption. */
 guint64 backup_adoptions_get_revision(const Agent *agent);
 
-/* These three are pure. */
+/* These five are pure. */
+
+/* Returns the ID that the backup's guest has now, or else that of its group. Borrowed. */
+const char *backup_origin_get_present_id(const json_t *claims, const BackupOrigin *origin);
+/* Returns a new array with the former IDs of the guest that has this one. */
+json_t *backup_claims_list_former_ids(const json_t *claims, const char *guest);
 gboolean backup_origin_is_adopted(const json_t *claims, const BackupOrigin *origin);
 gboolean backup_origin_is_foreign(const json_t *claims, const BackupOrigin *origin);
 gboolean backup_is_foreign(const json_t *claims, const Backup *backup);

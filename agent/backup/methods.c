@@ -84,10 +84,10 @@ static gboolean is_listed_group(const char *group, const char *word)
 }
 
 /* Lets the backups of all deleted guests pass: see filter_deleted_guests(). */
-static gboolean may_be_listed(const ListFilter *list, const Backup *backup,
+static gboolean may_be_listed(const ListFilter *list, const Backup *backup, const char *group,
                               const BackupOwner *owner)
 {
-    if (!list->of || !owner->id || is_listed_group(backup->group, list->of))
+    if (!list->of || !owner->id || is_listed_group(group, list->of))
         return TRUE;
 
     const char *name = list->is_taken ? owner->name : backup_origin_of(backup).name;
@@ -160,7 +160,9 @@ static json_t *backup_json_if_guest_matches(const Backup *backup, gconstpointer 
     const ListFilter *list = user;
     const BackupOrigin origin = backup_origin_of(backup);
     const BackupOwner owner = backup_match_guest(list->owners, &origin);
-    if (!may_be_listed(list, backup, &owner))
+    g_autofree char *group = owner.id ? backup_group_with_guest_id(backup->group, owner.id)
+                                      : g_strdup(backup->group);
+    if (!may_be_listed(list, backup, group, &owner))
         return NULL;
 
     const BackupInfo info = backup_info_from_manifest(backup->manifest);
@@ -181,7 +183,7 @@ static json_t *backup_json_if_guest_matches(const Backup *backup, gconstpointer 
     json_t *row = json_pack(
         "{s:s,s:s,s:s,s:I,s:o,s:s,s:I,s:b,s:o,s:o,s:o,s:o,s:s,s:s?,s:o*,s:O*,s:O*,"
         "s:s*,s:s*,s:s*,s:s*,s:o*}",
-        "id", backup->name, "guest", backup->group, "storage", list->storage, "time",
+        "id", backup->name, "guest", group, "storage", list->storage, "time",
         (json_int_t)backup->time, "name", wire_json_string_new(info.name), "state", state,
         "size", (json_int_t)size, "protected", backup->is_protected, "checked",
         wire_json_string_new(checked), "notes", wire_json_string_new(notes.own), "problem",
@@ -213,7 +215,7 @@ static gboolean list_storage_backups(const WorkerInput *work, const char *storag
                              .claims = work->claims,
                              .is_taken =
                                  params.of && backup_owners_contain(work->owners, params.of)};
-    g_autoptr(json_t) ids = backup_owners_find_by_name(work->owners, params.of);
+    g_autoptr(json_t) ids = backup_owners_list_ids(work->owners, params.of);
     const BackupListing listing = {
         .row = backup_json_if_guest_matches,
         .user = &list,
@@ -428,7 +430,7 @@ static json_t *plan_prune(BackupStore *store, const BackupPruneParams *params,
     if (!store)
         return json_array();
 
-    g_autoptr(json_t) ids = backup_owners_find_by_name(owners, params->of);
+    g_autoptr(json_t) ids = backup_owners_list_ids(owners, params->of);
     const BackupSearch search = {.word = params->of, .ids = wire_strings_from_json(ids)};
     g_autoptr(GPtrArray) all = backup_list_for_guest(store, &search, error);
     if (!all)

@@ -50,6 +50,7 @@ static void add_owner(json_t *owners, const Agent *agent, const StoreDocument *d
                                .identity = record.identity,
                                .interim_identity =
                                    guest_sighting(record.sighting).interim_identity,
+                               .former_ids = record.former_ids,
                                .native = record.native,
                                .uuid = guest_traits(traits).uuid,
                                .created = (gint64)wire_get_number(content, "created", 0)};
@@ -67,23 +68,31 @@ json_t *backup_owners_read(const Agent *agent)
     return owners;
 }
 
+static gboolean is_owner_called(const char *id, const json_t *owner, const char *word)
+{
+    return backup_group_is_called(id, backup_group_guest_id(word)) ||
+           g_str_equal(backup_owner(owner).name, word);
+}
+
 gboolean backup_owners_contain(const json_t *owners, const char *word)
 {
-    JSON_MEMBERS (id, owner, owners) {
-        if (backup_group_is_called(id, backup_group_guest_id(word)))
+    JSON_MEMBERS (id, owner, owners)
+        if (is_owner_called(id, owner, word))
             return TRUE;
-        if (g_str_equal(backup_owner(owner).name, word))
-            return TRUE;
-    }
     return FALSE;
 }
 
-json_t *backup_owners_find_by_name(const json_t *owners, const char *name)
+json_t *backup_owners_list_ids(const json_t *owners, const char *word)
 {
     json_t *ids = json_array();
-    JSON_MEMBERS (id, owner, owners)
-        if (g_strcmp0(backup_owner(owner).name, name) == 0)
-            wire_array_add(ids, id);
+    JSON_MEMBERS (id, owner, owners) {
+        if (!word || !is_owner_called(id, owner, word))
+            continue;
+
+        wire_array_add(ids, id);
+        STRINGS_EACH (former, backup_owner(owner).former_ids)
+            wire_array_add(ids, former);
+    }
     return ids;
 }
 
@@ -105,11 +114,29 @@ static gboolean owns(const BackupOwner *guest, const BackupOrigin *origin)
     return match == GUEST_MATCH_SAME;
 }
 
+static gboolean has_identity(const BackupOrigin *origin, const char *identity)
+{
+    return identity && g_strcmp0(origin->identity, identity) == 0;
+}
+
 BackupOwner backup_match_guest(const json_t *owners, const BackupOrigin *origin)
 {
-    const BackupOwner guest =
-        backup_owner(json_object_get(owners, backup_group_guest_id(origin->group)));
-    return owns(&guest, origin) ? guest : backup_owner(NULL);
+    const char *id = backup_group_guest_id(origin->group);
+    const BackupOwner holder = backup_owner(json_object_get(owners, id));
+    if (has_identity(origin, holder.identity))
+        return holder;
+
+    const gboolean is_holders = owns(&holder, origin);
+    JSON_MEMBERS (present_id, owner, owners) {
+        if (!wire_array_has(json_object_get(owner, "former_ids"), id))
+            continue;
+
+        /* One of the two may be a restored copy of the other, with the same UUID. */
+        const BackupOwner former = backup_owner(owner);
+        if (has_identity(origin, former.identity) || (!is_holders && owns(&former, origin)))
+            return former;
+    }
+    return is_holders ? holder : backup_owner(NULL);
 }
 
 BackupOwner backup_find_owner(const json_t *owners, const json_t *claims,
@@ -136,6 +163,8 @@ BackupOrigin backup_origin_of(const Backup *backup)
 
 gboolean backup_origins_match(const BackupOrigin *one, const BackupOrigin *other)
 {
+    if (has_identity(one, other->identity))
+        return TRUE;
     if (!g_str_equal(backup_group_guest_id(one->group), backup_group_guest_id(other->group)))
         return FALSE;
 
@@ -152,6 +181,12 @@ const char *backup_group_guest_id(const char *group)
     const char *number = strrchr(group, '/');
     const char *before = number ? g_strrstr_len(group, number - group, "/") : NULL;
     return before ? before + 1 : group;
+}
+
+char *backup_group_with_guest_id(const char *group, const char *id)
+{
+    const int namespace_length = (int)(backup_group_guest_id(group) - group);
+    return g_strdup_printf("%.*s%s", namespace_length, group, id);
 }
 
 gboolean backup_group_is_called(const char *group, const char *word)
@@ -209,8 +244,10 @@ static gboolean is_selected(const Backup *backup, const json_t *owners, const js
 {
     const BackupOrigin origin = backup_origin_of(backup);
     const BackupOwner owner = backup_match_guest(owners, &origin);
-    if (owner.id)
-        return is_called(backup, owner.name, word);
+    if (owner.id) {
+        g_autofree char *group = backup_group_with_guest_id(backup->group, owner.id);
+        return backup_group_is_called(group, word) || g_str_equal(owner.name, word);
+    }
 
     if (backup_origin_is_foreign(claims, &origin))
         return is_called(backup, origin.name, word) && !backup_owners_contain(owners, word);

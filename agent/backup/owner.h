@@ -3,7 +3,8 @@
  * Names and numbers are reused, so a backup belongs to the guest that has both its ID and its
  * identity (guest/inventory/documents.h), or else its UUID, which a restore keeps. Backups of
  * hand-made containers from before 0.3.0 have only a path to go by. Another cluster's backups
- * belong to no guest here: see foreign.h, also for `claims`.
+ * belong to no guest here: see foreign.h, also for `claims`. A guest that a join has renumbered
+ * also owns its backups under its former IDs, which stay in those groups.
  *
  * A `word` is what a user calls a guest: vm/100, 100, ns/a/vm/100 or a name. The functions
  * that take no Agent are pure. */
@@ -19,7 +20,8 @@
     X(TEXT, node)                                                                              \
     X(TEXT, name)                                                                              \
     X(STRING, identity)                                                                        \
-    X(TEXT, native) X(STRING, uuid) X(INTEGER, created) X(STRING, interim_identity)
+    X(TEXT, native)                                                                            \
+    X(STRING, uuid) X(INTEGER, created) X(STRING, interim_identity) X(STRINGS, former_ids)
 WIRE_STRUCT(BackupOwner, backup_owner, BACKUP_OWNER)
 
 /* What a backup records of its guest. Borrowed; all but the group may be NULL. */
@@ -34,8 +36,9 @@ typedef struct {
 json_t *backup_owners_read(const Agent *agent);
 /* Whether some guest is called that now. */
 gboolean backup_owners_contain(const json_t *owners, const char *word);
-/* Returns a new array with the IDs of the guests that have the name, which may be NULL. */
-json_t *backup_owners_find_by_name(const json_t *owners, const char *name);
+/* Returns a new array with the present and former IDs of the guests that are called that now.
+ * word may be NULL. */
+json_t *backup_owners_list_ids(const json_t *owners, const char *word);
 /* Returns the backup's guest. Its `id` is NULL if the cluster does not have it. */
 BackupOwner backup_find_owner(const json_t *owners, const json_t *claims,
                               const BackupOrigin *origin);
@@ -48,6 +51,8 @@ gboolean backup_origins_match(const BackupOrigin *one, const BackupOrigin *other
 
 /* Returns vm/100 for ns/a/vm/100, borrowed. */
 const char *backup_group_guest_id(const char *group);
+/* Returns the group (g_free) of the guest with that ID, in the namespace of `group`. */
+char *backup_group_with_guest_id(const char *group, const char *id);
 /* Whether the word is the group, or its number. */
 gboolean backup_group_is_called(const char *group, const char *word);
 

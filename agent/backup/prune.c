@@ -79,6 +79,12 @@ static gboolean is_in_doubt(const json_t *claims, const char *group)
     return wire_array_has(backup_claims(claims).doubted, backup_group_guest_id(group));
 }
 
+static const char *get_present_id(const json_t *claims, const Backup *backup)
+{
+    const BackupOrigin origin = backup_origin_of(backup);
+    return backup_origin_get_present_id(claims, &origin);
+}
+
 static void plan_guest_backup_retention(const json_t *claims, const PruneKeep *keep,
                                         GPtrArray *group, json_t *rows)
 {
@@ -93,7 +99,7 @@ static void plan_guest_backup_retention(const json_t *claims, const PruneKeep *k
                       "kept", reason[i] != NULL, "why", wire_json_string_new(reason[i]));
         if (backup_is_foreign(claims, backup))
             keep_as_foreign(row, backup);
-        else if (is_in_doubt(claims, backup->group))
+        else if (is_in_doubt(claims, get_present_id(claims, backup)))
             backup_prune_mark_kept(row, "identity in doubt");
         else if (!reason[i] && needs_quorum(claims, backup))
             keep_until_quorum(row);
@@ -118,6 +124,8 @@ static gboolean is_same_guest(const json_t *claims, const Backup *one, const Bac
     if (!one->manifest || !other->manifest)
         return TRUE;
     if (!g_str_equal(get_other_cluster(claims, one), get_other_cluster(claims, other)))
+        return FALSE;
+    if (!g_str_equal(get_present_id(claims, one), get_present_id(claims, other)))
         return FALSE;
 
     const BackupOrigin first = backup_origin_of(one);
@@ -185,6 +193,35 @@ static GPtrArray *take_backups_of_guest(GPtrArray *all, guint from, const json_t
     return taken;
 }
 
+/* Moves a renumbered guest's backups in its other groups from `all` to `taken`, which has
+ * those of one group. Each namespace counts separately. */
+static void take_backups_under_other_ids(GPtrArray *all, const json_t *claims, GPtrArray *taken)
+{
+    const Backup *first = NULL;
+    PTR_EACH (const Backup, backup, taken)
+        if (!first && backup->manifest)
+            first = backup;
+    if (!first)
+        return;
+
+    const char *id = get_present_id(claims, first);
+    g_autoptr(json_t) former_ids = backup_claims_list_former_ids(claims, id);
+    if (json_array_size(former_ids) == 0)
+        return;
+
+    g_autofree char *group = backup_group_with_guest_id(first->group, id);
+    for (guint i = 0; i < all->len; i++) {
+        const Backup *backup = all->pdata[i];
+        if (!backup || !backup->manifest || !is_same_guest(claims, first, backup))
+            continue;
+
+        g_autofree char *its_group = backup_group_with_guest_id(backup->group, id);
+        if (g_str_equal(its_group, group))
+            g_ptr_array_add(taken, g_steal_pointer(&all->pdata[i]));
+    }
+    g_ptr_array_sort(taken, backup_compare_newest_first);
+}
+
 /* Empties `all`. */
 static void plan_retention_per_guest(GPtrArray *all, const json_t *claims,
                                      const PruneKeep *keep, json_t *rows)
@@ -194,6 +231,7 @@ static void plan_retention_per_guest(GPtrArray *all, const json_t *claims,
             continue;
 
         g_autoptr(GPtrArray) group = take_backups_of_guest(all, from, claims);
+        take_backups_under_other_ids(all, claims, group);
         plan_guest_backup_retention(claims, keep, group, rows);
     }
 }
@@ -368,12 +406,36 @@ static GPtrArray *select_guest_of_backup(const GPtrArray *all, const char *name)
     return g_ptr_array_new();
 }
 
+/* Lists the group, and those that its guest had before it was renumbered. */
+static GPtrArray *list_with_former_groups(BackupStore *store, const char *group,
+                                          const json_t *claims, GError **error)
+{
+    g_autoptr(GPtrArray) all = backup_list(store, group, error);
+    if (!all)
+        return NULL;
+
+    g_autoptr(json_t) ids = backup_claims_list_former_ids(claims, backup_group_guest_id(group));
+    STRINGS_EACH (id, wire_strings_from_json(ids)) {
+        g_autofree char *former = backup_group_with_guest_id(group, id);
+        GPtrArray *found = backup_list(store, former, error);
+        if (!found)
+            return NULL;
+
+        g_ptr_array_extend_and_steal(all, found);
+    }
+    return g_steal_pointer(&all);
+}
+
 guint backup_prune_group(BackupStore *store, const char *group, const char *sample,
                          const json_t *claims, const PruneKeep *keep,
                          const BackupPruneExemptions *exemptions, const Job *job,
                          GError **error)
 {
-    g_autoptr(GPtrArray) all = backup_list(store, group, error);
+    /* Copies go group by group: one that is pruned for another group's sake would come back. */
+    const gboolean is_one_group = !sample || (exemptions && exemptions->copies);
+    g_autoptr(GPtrArray) all = is_one_group
+                                   ? backup_list(store, group, error)
+                                   : list_with_former_groups(store, group, claims, error);
     if (!all)
         return 0;
 

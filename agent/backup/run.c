@@ -193,12 +193,17 @@ typedef struct {
 static gboolean accept_parent(const Backup *backup, gpointer user)
 {
     ParentSearch *search = user;
+    const BackupOrigin origin = backup_origin_of(backup);
+    const char *present_id = backup_origin_get_present_id(search->claims, &origin);
+    if (!g_str_equal(present_id, backup_group_guest_id(backup->group)))
+        return FALSE;
+
     if (!backup_is_foreign(search->claims, backup))
         return TRUE;
     if (search->has_warned)
         return FALSE;
 
-    const char *cluster = backup_origin_of(backup).cluster;
+    const char *cluster = origin.cluster;
     g_autofree char *advice = backup_foreign_format_advice(cluster);
     job_warn(search->job, "the previous backup, %s, was made by another cluster (%s). %s",
              backup->name, cluster, advice);

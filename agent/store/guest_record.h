@@ -13,6 +13,7 @@
     X(STRING, next_native)                                                                     \
     X(TEXT, state)                                                                             \
     X(TEXT, from)                                                                              \
+    X(STRINGS, former_ids)                                                                     \
     X(JSON, sighting)
 WIRE_STRUCT(GuestRecord, guest_record, GUEST_RECORD)
 

@@ -28,6 +28,22 @@ static BackupOwner find_id_holder(const SurveyOrder *order, const char *group)
     return backup_owner(json_object_get(order->owners, backup_group_guest_id(group)));
 }
 
+/* Returns {IDENTITY: ID} for the guests that had the group's ID until a join, or NULL. */
+static const json_t *find_former_holders(const SurveyOrder *order, const char *group)
+{
+    return json_object_get(backup_claims(order->claims).renumbered,
+                           backup_group_guest_id(group));
+}
+
+/* Whether a guest of this node has the group's ID, or had it. */
+static gboolean is_local_group(const SurveyOrder *order, const char *group)
+{
+    JSON_MEMBERS (identity, id, find_former_holders(order, group))
+        if (g_str_equal(find_id_holder(order, json_string_value(id)).node, order->node))
+            return TRUE;
+    return g_str_equal(find_id_holder(order, group).node, order->node);
+}
+
 static BackupOrigin origin_of_row(const SurveyedBackup *row)
 {
     return (BackupOrigin){.group = row->group,
@@ -43,7 +59,9 @@ static BackupOrigin origin_of_row(const SurveyedBackup *row)
 static json_t *describe_backup(const Backup *backup, gconstpointer order)
 {
     const gboolean is_finished = backup->manifest || backup_is_damaged(backup);
-    if (!is_finished || backup->future || !find_id_holder(order, backup->group).id)
+    if (!is_finished || backup->future)
+        return NULL;
+    if (!find_id_holder(order, backup->group).id && !find_former_holders(order, backup->group))
         return NULL;
 
     const BackupOrigin origin = backup_origin_of(backup);
@@ -128,12 +146,12 @@ static json_t *identify_rows(const SurveyOrder *order, json_t *rows, GError **er
         if (!row.anonymous)
             continue;
 
-        const BackupOwner holder = find_id_holder(order, row.group);
+        const char *id = backup_group_guest_id(row.group);
         const json_t *known = json_object_get(order->origins, row.id);
         if (known)
             json_object_set_new(origins, row.id, json_deep_copy(known));
-        else if (g_str_equal(holder.node, order->node) && !wire_array_has(unread, holder.id))
-            wire_array_add(unread, holder.id);
+        else if (is_local_group(order, row.group) && !wire_array_has(unread, id))
+            wire_array_add(unread, id);
     }
 
     if (!read_origins(order, wire_strings_from_json(unread), origins, error))
@@ -150,17 +168,20 @@ static gboolean has_unknown_origin(const SurveyOrder *order, const json_t *origi
 {
     if (!row->anonymous || row->damaged || json_object_get(origins, row->id))
         return FALSE;
-    return g_str_equal(find_id_holder(order, row->group).node, order->node);
+    return is_local_group(order, row->group);
 }
 
-/* Number and time decide for a backup that identifies no guest. */
-static gboolean is_of_present_guest(const SurveyOrder *order, const SurveyedBackup *row)
+/* Returns the ID of the backup's guest, or NULL if the cluster does not have it. Number and
+ * time decide for a backup that identifies no guest. */
+static const char *find_present_guest(const SurveyOrder *order, const SurveyedBackup *row)
 {
-    if (!row->uuid)
-        return row->time >= find_id_holder(order, row->group).created;
+    if (!row->uuid) {
+        const BackupOwner holder = find_id_holder(order, row->group);
+        return row->time >= holder.created ? holder.id : NULL;
+    }
 
     const BackupOrigin origin = origin_of_row(row);
-    return backup_find_owner(order->owners, order->claims, &origin).id != NULL;
+    return backup_find_owner(order->owners, order->claims, &origin).id;
 }
 
 /* ---- other writers ---- */
@@ -193,8 +214,9 @@ static json_t *find_other_writers(const SurveyOrder *order, const json_t *rows, 
 
         const char *guest = backup_group_guest_id(row.group);
         g_autofree char *writer = g_strconcat(guest, " ", row.cluster, NULL);
-        if (is_of_present_guest(order, &row))
-            keep_if_newer(own, guest, &row);
+        const char *owner = find_present_guest(order, &row);
+        if (owner)
+            keep_if_newer(own, owner, &row);
         else if (is_by_other_writer(order, &row))
             keep_if_newer(others, writer, &row);
     }
@@ -250,12 +272,13 @@ gpointer backup_survey_storage(gpointer data, GError **error)
     g_autoptr(json_t) good_days = json_object();
     g_autoptr(json_t) bad_days = json_object();
     WIRE_EACH (surveyed_backup, row, rows) {
-        if (has_unknown_origin(&order, origins, &row) || !is_of_present_guest(&order, &row))
+        const char *guest = find_present_guest(&order, &row);
+        if (!guest || has_unknown_origin(&order, origins, &row))
             continue;
         if (row.partial)
             continue;
 
-        const NewestBackup backup = {.guest = backup_group_guest_id(row.group),
+        const NewestBackup backup = {.guest = guest,
                                      .time = row.time,
                                      .damaged = row.damaged,
                                      .unreadable = row.unreadable};

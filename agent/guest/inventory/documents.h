@@ -5,7 +5,8 @@
  *                             "identity" is a UUID that tells it from every other guest that
  *                             had or will have the number. "next_native" is set during a
  *                             rename. "created": when the number was claimed, in seconds
- *                             since 1970. "sighting": see identity.h
+ *                             since 1970. "sighting": see identity.h. "former_ids": those that
+ *                             it had before joins renumbered it, and has backups under
  *    guest/NUMBER/gantry      {"tags":[...],"notes":S,"description":S,"pool":S,"changed":N}:
  *                             Gantry's metadata, and its last change in seconds since 1970
  *    guest/NUMBER/definition  libvirt's XML or the container's file, verbatim

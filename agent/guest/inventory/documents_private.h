@@ -52,8 +52,8 @@ GHashTable *guest_numbers_still_referenced(const Store *store);
  * VM with the same UUID, or a container with the same definition. */
 gboolean guest_prejoin_matches_cluster_guest(GuestDocuments *documents,
                                              const GuestEntry *owner);
-/* Sets "identity" in a guest's first document in the cluster, if it had the same number before
- * this node joined. Its backups would otherwise look like another cluster's. */
+/* Sets "identity" and "former_ids" in a guest's first document in the cluster, from its
+ * document before the join, so that its backups stay its own. */
 void guest_keep_prejoin_identity(const GuestDocuments *documents, const GuestEntry *owner,
                                  json_t *content);
 /* Returns TRUE if the guest has unmerged metadata from before this node joined the cluster. */

@@ -64,6 +64,41 @@ gboolean guest_prejoin_matches_cluster_guest(GuestDocuments *documents, const Gu
     return guest_compare(&stored, &own) == GUEST_MATCH_SAME;
 }
 
+/* A cluster that has recovered a guest of the joining node has its identity too. */
+static gboolean is_identity_taken(const Store *store, const char *identity)
+{
+    DOCUMENT_EACH (document, store, GUEST_DOCUMENTS_FOLDER) {
+        const char *rest;
+        if (!guest_store_path_parse(document->path, &rest) || *rest)
+            continue;
+
+        g_autoptr(json_t) object = document_parse(document->content);
+        if (g_strcmp0(guest_record(object).identity, identity) == 0)
+            return TRUE;
+    }
+    return FALSE;
+}
+
+/* number: the guest's before the join. */
+static void carry_identity_over(const GuestDocuments *documents, const GuestEntry *owner,
+                                const GuestRecord *before, int number, json_t *content)
+{
+    const gboolean is_renumbered = number != owner->number;
+    if (is_renumbered && is_identity_taken(documents->store, before->identity))
+        return;
+
+    wire_set_nonempty_string(content, "identity", before->identity);
+
+    g_autoptr(json_t) ids = json_array();
+    STRINGS_EACH (id, before->former_ids)
+        wire_array_add(ids, id);
+    if (is_renumbered)
+        wire_array_add_printf(ids, "%s/%d", guest_kind_name(owner->kind), number);
+
+    if (json_array_size(ids) > 0)
+        json_object_set(content, "former_ids", ids);
+}
+
 void guest_keep_prejoin_identity(const GuestDocuments *documents, const GuestEntry *owner,
                                  json_t *content)
 {
@@ -71,15 +106,20 @@ void guest_keep_prejoin_identity(const GuestDocuments *documents, const GuestEnt
     if (!alone)
         return;
 
-    g_autofree char *path = guest_document_path(owner->number, "");
     ARRAY_EACH (const StoreWrite, write, alone) {
-        if (!g_str_equal(write->path, path))
+        const char *rest;
+        const int number = guest_store_path_parse(write->path, &rest);
+        if (!number || *rest)
             continue;
 
         g_autoptr(json_t) object = document_parse(write->content);
         const GuestRecord record = guest_record(object);
-        if (g_strcmp0(record.native, owner->native) == 0)
-            wire_set_nonempty_string(content, "identity", record.identity);
+        if (g_strcmp0(record.native, owner->native) != 0)
+            continue;
+
+        /* Containers of other nodes may have the same path, if this one has been a member. */
+        if (number == owner->number || g_str_equal(record.node, documents->node))
+            carry_identity_over(documents, owner, &record, number, content);
     }
 }
 
