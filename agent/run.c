@@ -7,6 +7,7 @@
 #include "agent/backup/health/monitor.h"
 #include "agent/ceph/watcher.h"
 #include "agent/cluster/cluster.h"
+#include "agent/cluster/migrations.h"
 #include "agent/cluster/settings/console_settings.h"
 #include "agent/cluster/settings/settings.h"
 #include "agent/cluster/store/store.h"
@@ -64,6 +65,7 @@
 
 typedef struct {
     Agent agent;
+    DocumentMigrator *migrator;
     VolumeMonitor *volumes;
     GuestHealthMonitor *guest_health;
     GuestBalloons *balloons;
@@ -256,6 +258,7 @@ static void on_cluster_store_loaded(gpointer user)
 {
     AgentProcess *run = user;
     cluster_store_on_state_changed(cluster_manager_get_store(run->agent.cluster));
+    run->migrator = document_migrator_new(run->agent.store);
 
     run->agent.guests = guest_table_new(&run->agent);
     cluster_settings_watch(&run->agent);
@@ -440,6 +443,7 @@ static void stop_subsystems(AgentProcess *run)
     volume_monitor_free(run->volumes);
     storage_table_free(agent->storages);
 
+    document_migrator_free(run->migrator);
     store_close(agent->store);
     net_link_table_free(agent->links);
     node_facts_collector_free(agent->survey);

@@ -3,6 +3,7 @@
 #include "agent/agent.h"
 #include "agent/backup/foreign.h"
 #include "agent/backup/job/destination.h"
+#include "agent/cluster/migrations.h"
 #include "agent/rpc/roles.h"
 #include "agent/schedule/schedules.h"
 #include "agent/storage/catalog.h"
@@ -34,7 +35,7 @@ gboolean backup_is_settings_path(const char *path)
 {
     return !g_regex_match_simple("^(guest|nodes|audit|ha|lost|replica|lock|access|vnet/node)/"
                                  "|^(doctor/addresses|notifier)/|^schedule/.*/"
-                                 "|^cluster/(?!(settings|upgraded)$)",
+                                 "|^cluster/(?!settings$)",
                                  path, 0, 0);
 }
 
@@ -381,6 +382,8 @@ static void on_settings_stored(guint64 revision, const GError *error, gpointer u
 void backup_settings_restore_to_cluster(Request *request, json_t *saved)
 {
     Store *store = request->agent->store;
+    document_migrate_saved(json_object_get(saved, "documents"));
+
     GError *error = NULL;
     if (!restore_holds_check_saved_settings(store, saved_settings(saved).documents, &error)) {
         json_decref(saved);

@@ -7,7 +7,8 @@
  * describe machines that no longer exist in a recovery. files are the node's network and agent
  * configuration. The blob holds secrets, so only its owner can read it.
  *
- * A restore adds the documents that the cluster lacks and changes no others. Files are not
+ * A restore migrates the documents (cluster/migrations.h), adds those that the cluster lacks
+ * and changes no others. Files are not
  * applied, since the new node's hardware may differ: they go to STATE/restored/NODE/ for the
  * administrator. */
 #pragma once

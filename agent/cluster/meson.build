@@ -6,6 +6,7 @@ agent_sources += files(
   'events.c',
   'lost_nodes.c',
   'methods.c',
+  'migrations.c',
   'nodes.c',
   'problems.c',
   'quorum_device.c',

@@ -1,5 +1,6 @@
 #include "agent/cluster/nodes.h"
 
+#include "agent/cluster/migrations.h"
 #include "agent/cluster/settings/settings.h"
 #include "agent/core/alarms.h"
 #include "agent/core/inventory.h"
@@ -8,7 +9,6 @@
 #include "backend/base/text.h"
 #include "backend/net/address.h"
 #include "backend/net/link.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/message.h"
 #include "backend/wire/release/version.h"
 #include "backend/wire/struct.h"
@@ -24,9 +24,7 @@
     X(JSON, addresses) X(STRING, move_address) X(INTEGER, removed) X(BOOLEAN, dead)
 WIRE_STRUCT(NodeRecord, node_record, NODE_RECORD)
 
-#define FOLDER   CLUSTER_NODES_FOLDER
-#define UPGRADED "cluster/upgraded"
-#define COMPAT   "cluster/compat"
+#define FOLDER CLUSTER_NODES_FOLDER
 
 struct ClusterNodes {
     Agent *agent;
@@ -183,20 +181,6 @@ static void on_node_documents_written(guint64 revision, const GError *error, gpo
     g_free(writing);
 }
 
-static void record_default_compat_mode(const Store *store, StoreTransaction *transaction)
-{
-    static const char upgraded[] = "{\"from\":\"0.1.0\"}";
-
-    if (store_get(store, COMPAT) || !cluster_nodes_skipped_0_4(store))
-        return;
-
-    const char *mode = cluster_nodes_default_compat_mode(store);
-    g_autofree char *text = g_strdup_printf("{\"mode\":\"%s\",\"skipped_0_4\":true}", mode);
-    store_transaction_put(transaction, COMPAT, text, strlen(text));
-    if (g_str_equal(mode, COMPAT_0_1))
-        store_transaction_put(transaction, UPGRADED, upgraded, strlen(upgraded));
-}
-
 /* Writes the document, or deletes it if content is NULL. */
 static void write_or_delete_node_document(ClusterNodes *nodes, const char *path,
                                           const json_t *content)
@@ -204,9 +188,8 @@ static void write_or_delete_node_document(ClusterNodes *nodes, const char *path,
     nodes->writing = g_new(PendingWrite, 1);
     nodes->writing->nodes = nodes;
     Store *store = nodes->agent->store;
-    StoreTransaction *transaction = document_replace(store, path, content);
-    record_default_compat_mode(store, transaction);
-    store_commit(store, transaction, on_node_documents_written, nodes->writing);
+    store_commit(store, document_replace(store, path, content), on_node_documents_written,
+                 nodes->writing);
 }
 
 static gboolean write_own_node_record(ClusterNodes *nodes, const ClusterFacts *facts)
@@ -265,6 +248,13 @@ void cluster_nodes_sync_records(ClusterNodes *nodes, const ClusterFacts *facts, 
             store_watch(store, CLUSTER_SETTINGS_PATH, on_document_changed, nodes, NULL);
         /* Process the node documents that the store has already loaded. */
         on_document_changed(NULL, NULL, 0, nodes);
+    }
+
+    /* A migration may depend on the releases that the records still name. */
+    if (document_migration_is_due(store, NULL)) {
+        if (!nodes->retry)
+            nodes->retry = g_timeout_add_seconds(1, on_retry, nodes);
+        return;
     }
 
     if (!write_own_node_record(nodes, facts) && leads)
@@ -381,54 +371,6 @@ gboolean cluster_nodes_runs_prerelease(const Store *store, const char *name)
     g_autoptr(json_t) node = cluster_nodes_read_document(store, name);
     const NodeRecord record = node_record(node);
     return g_str_equal(record.agent, "0.1.0") && !record.host;
-}
-
-const char *cluster_nodes_default_compat_mode(const Store *store)
-{
-    g_autoptr(json_t) recorded = document_read(store, COMPAT, NULL);
-    const char *mode = wire_get_string(recorded, "mode", NULL);
-
-    if (mode)
-        return g_intern_string(mode);
-    if (store_get(store, UPGRADED))
-        return COMPAT_0_1_ONLY;
-
-    /* Removed nodes count too: scripts may have been written for their release. */
-    g_autoptr(GArray) nodes = read_stored_nodes(store);
-    if (nodes->len == 0)
-        return COMPAT_NONE;
-
-    mode = COMPAT_0_1;
-    ARRAY_EACH (const StoredNode, node, nodes) {
-        if (g_str_equal(node->record.agent, "0.2.0"))
-            mode = COMPAT_0_2;
-        else if (!g_str_equal(node->record.agent, "0.1.0"))
-            return COMPAT_NONE;
-    }
-    return mode;
-}
-
-gboolean cluster_nodes_skipped_0_4(const Store *store)
-{
-    g_autoptr(json_t) recorded = document_read(store, COMPAT, NULL);
-    if (json_object_size(recorded) > 0)
-        return wire_get_boolean(recorded, "skipped_0_4", FALSE);
-
-    g_autoptr(GArray) nodes = read_stored_nodes(store);
-    ARRAY_EACH (const StoredNode, node, nodes)
-        if (!text_is_any(node->record.agent, "0.1.0", "0.2.0", "0.3.0"))
-            return FALSE;
-    return nodes->len > 0;
-}
-
-char *cluster_nodes_find_with_release(const Store *store, const char *release)
-{
-    g_autoptr(GArray) nodes = read_stored_nodes(store);
-
-    ARRAY_EACH (const StoredNode, node, nodes)
-        if (!is_node_removed(node) && g_str_equal(node->record.agent, release))
-            return g_strdup(node->name);
-    return NULL;
 }
 
 char *cluster_nodes_find_older_than_release(const Store *store, const char *release,

@@ -10,14 +10,7 @@
  * for CLUSTER_NODES_RETENTION, so that a node that was offline can learn of its removal
  * (peer_poll.h). A node that was unreachable when removed also gets "dead":true: the remaining
  * nodes are responsible for its guests. A standalone machine has no number or addresses, and
- * keeps only its own document.
- *
- *    cluster/upgraded  {"from":"0.1.0"}
- *    cluster/compat    {"mode":"0.2","skipped_0_4":true}; the mode is one that 0.4.0 knows
- *
- * The first newer agent in a cluster of 0.1.0 to 0.3.0 writes these together with its own
- * document, which would otherwise erase the evidence. 0.3.0 knows only the first, and takes its
- * existence to mean 0.1.0; 0.2.0 knows neither. */
+ * keeps only its own document. */
 #pragma once
 
 #include "agent/agent.h"
@@ -61,14 +54,6 @@ json_t *cluster_nodes_read_document(const Store *store, const char *name);
 /* Returns TRUE if the node runs the preview release, which reports version 0.1.0 but no host.
  * Also TRUE for a 0.1.0 agent that has never reached libvirt. */
 gboolean cluster_nodes_runs_prerelease(const Store *store, const char *name);
-/* Returns the mode (backend/wire/compat.h) that keeps the behaviour of the newest release that
- * this cluster, or single node, ran before the upgrade, but without the differences of 0.3.0.
- * The string is static. */
-const char *cluster_nodes_default_compat_mode(const Store *store);
-/* Whether that release was 0.3.0 or older, so that those differences apply too. */
-gboolean cluster_nodes_skipped_0_4(const Store *store);
-/* Returns the name (g_free) of a node whose agent has exactly that version, or NULL. */
-char *cluster_nodes_find_with_release(const Store *store, const char *release);
 
 /* The one guard of whatever a node with the previous release would misread. Offline members
  * count too. The first returns the name (g_free) of such a node, or NULL. The second fails with

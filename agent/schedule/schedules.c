@@ -1,6 +1,7 @@
 #include "agent/schedule/schedules.h"
 
 #include "agent/cluster/cluster.h"
+#include "agent/cluster/migrations.h"
 #include "agent/cluster/store/store.h"
 #include "agent/guest/inventory/guests.h"
 #include "agent/guest/inventory/references.h"
@@ -391,6 +392,12 @@ static json_t *prepare_params(const Schedule *schedule, GError **error)
     if (!method)
         return wire_fail_null(error, WIRE_ERROR_METHOD,
                               "this version of gantryd has no method %s", document->method);
+
+    g_autofree char *path = g_strconcat(SCHEDULE_FOLDER "/", schedule->name, NULL);
+    if (document_migration_is_due(schedule->table->agent->store, path))
+        return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE,
+                              "it has the form of an earlier release, and cannot be converted "
+                              "until the store is writable: see 'gantry cluster status'");
 
     g_autoptr(json_t) params = json_deep_copy(document->params);
     if (!guest_references_check_names(schedule->table->agent, document->node, method, params,

@@ -39,7 +39,9 @@
  *   encryption/key/HEX, .../storage/NAME       storage/encryption.h
  *   vnet/...                                   vnet/documents.h
  *   upgrade/rolling                            updates/manager.h
- *   audit/...                                  audit.h */
+ *   audit/...                                  audit.h
+ *
+ * cluster/migrations.h converts the documents of earlier releases. */
 #pragma once
 
 #define AUDIT_FOLDER           "audit"

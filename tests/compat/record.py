@@ -157,7 +157,7 @@ schedule add twice 06:00,18:00 backup.verify --with storage=common
 @eve schedule add hers 05:50 guest.shutdown --with guest=moody
 guest create ct noisy --template /tmp/app.tar --storage local --bridge none --node node1
 guest set noisy --command "sh -c 'echo last $((1+1)) words; exit 3'"
-cluster settings --http-proxy http://127.0.0.1:9 --no-proxy 127.0.0.1,example.org --compat 0.2
+cluster settings --http-proxy http://127.0.0.1:9 --no-proxy 127.0.0.1,example.org
 -H node3 node drain node3 --targets node2 --yes
 """
 # Answers that must come again, value for value.

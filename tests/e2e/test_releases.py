@@ -20,11 +20,9 @@ sys.path.insert(0, str(COMPAT))
 import bucket  # noqa: E402
 import files  # noqa: E402
 import lost_nodes  # noqa: E402
+import old_compat  # noqa: E402
 import second_site  # noqa: E402
 from answers import NODES, Exceptions, ask, missing, must  # noqa: E402
-
-# The setting compat of a cluster with each release's data.
-SETTING = {"0.5.0": "0.2", "0.4.0": "none", "0.3.0": "0.3", "0.2.0": "0.2", "0.1.0": "0.1", "preview": "0.1"}
 
 
 def moved(recorded, age):
@@ -157,7 +155,7 @@ def schedules_and_settings(lab, release):
     lib.becomes(f"{release}: a rollback that was scheduled under compat 0.2 brings back the old bridge", "vmbr0",
                 lambda: lab.rpc().call("guest.fields", guest="moody")["fields"]["bridge"])
     lab.rpc().await_tasks()
-    lib.refused(f"{release}: a snapshot stays protected against operators", "failed", "only an admin",
+    lib.refused(f"{release}: a snapshot stays protected against operators", "not-allowed", "only an admin",
                 lab.rpc(user="operator"), "snapshot.protect", guest="moody", snapshot="before", off=True)
 
     backup = next(row["id"] for row in must(lab, "backup ls inner --storage common"))
@@ -184,10 +182,11 @@ def open_data(lab, release, recorded):
     recorded["same"]["cluster nodes"] = json.loads(nodes)
     history(lab, release.name, recorded)
     for node in NODES:
+        if node == NODES[-1] and release.name == "0.5.0":
+            old_compat.check_with_old_node(lab)
         lab("fault", "on", node)
     lib.until(lambda: whole(lab), f"the cluster of {release.name} is whole")
-    lib.becomes(f"{release.name}: compat keeps its behaviour", SETTING[release.name],
-                lambda: ask(lab, "cluster settings")[1]["settings"]["compat"])
+    lib.becomes(f"{release.name}: the setting compat is gone", [], lambda: old_compat.remains(lab))
     compare(lab, release.name, recorded)
     task = max(recorded["same"]["task ls"], key=lambda row: row["log_size"])
     same(f"{release.name}: a task's log is whole", task["log_size"],
@@ -291,4 +290,5 @@ def cases_of(part, record, function):
 lib.run_cases([*cases_of("data", "answers", open_data), *cases_of("bucket", "bucket", bucket.check),
                *cases_of("second_site", "second_site", second_site.check),
                *cases_of("lost_nodes", "lost_nodes", lost_nodes.check),
-               in_own_lab("later_release", later_release), installer_answers], nodes=0)
+               in_own_lab("old_compat", old_compat.check), in_own_lab("later_release", later_release),
+               installer_answers], nodes=0)

@@ -7,7 +7,6 @@
 #include "agent/rpc/audit.h"
 #include "agent/rpc/handlers.h"
 #include "agent/store/document.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/params/cluster.h"
 #include "conf/console.h"
 
@@ -23,13 +22,10 @@ static void serve_cluster_nodes_list(Request *request)
 static void serve_get_cluster_settings(Request *request)
 {
     const Store *store = request->agent->store;
-    const char *mode = cluster_settings_get_compat_mode(store);
     request_reply_with_result(
         request,
-        json_pack("{s:o,s:s,s:b,s:o,s:I}", "settings", cluster_settings_get_all(store),
-                  "compat_mode", compat_mode_to_field(mode), "compat_includes_0_3",
-                  compat_mode_has_0_3(mode), "set", cluster_settings_list_explicit(store),
-                  "revision",
+        json_pack("{s:o,s:o,s:I}", "settings", cluster_settings_get_all(store), "set",
+                  cluster_settings_list_explicit(store), "revision",
                   (json_int_t)document_get_store_revision(store, CLUSTER_SETTINGS_PATH)));
 }
 

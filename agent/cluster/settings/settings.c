@@ -1,6 +1,5 @@
 #include "agent/cluster/settings/settings.h"
 #include "agent/cluster/nodes.h"
-#include "agent/core/inventory.h"
 #include "backend/wire/params/cluster.h"
 
 #include "agent/rpc/request.h"
@@ -11,7 +10,6 @@
 #include "backend/ha/lease.h"
 #include "backend/http/proxy.h"
 #include "backend/net/address.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/message.h"
 #include "backend/wire/method.h"
 
@@ -25,15 +23,8 @@ static const struct {
     {"move_network", "", 0},     {"drain_order", "as-listed", 0},
     {"drain_parallel", NULL, 1}, {"ha_shutdown", "conditional", 0},
     {"ha_lease", NULL, 0},       {"ha_boot_wait", NULL, 300},
-    {"compat", COMPAT_NONE, 0},  {"http_proxy", "", 0},
-    {"no_proxy", "", 0},
+    {"http_proxy", "", 0},       {"no_proxy", "", 0},
 };
-
-/* A member of the document, stored with `compat`. A value that 0.3.0 has set lacks it. */
-#define INCLUDES_0_2 "compat_includes_0_2"
-/* Likewise, for 0.4.0. It repeats the value, so that it lapses when an older node sets another.
- * 0.3 is stored as "none" with this member: older nodes would take 0.3 for "unset". */
-#define INCLUDES_0_3 "compat_includes_0_3"
 
 static json_t *setting_default(guint index)
 {
@@ -62,8 +53,6 @@ json_t *cluster_settings_get_all(const Store *store)
 
     g_autofree char *proxy = wire_text_hide_url_secrets(wire_get_string(all, "http_proxy", ""));
     wire_set_string(all, "http_proxy", proxy);
-    wire_set_string(all, "compat",
-                    compat_mode_to_setting(cluster_settings_get_compat_mode(store)));
     return all;
 }
 
@@ -91,40 +80,6 @@ gint64 cluster_settings_get_integer(const Store *store, const char *name)
     return 0;
 }
 
-const char *cluster_settings_get_compat_mode(const Store *store)
-{
-    g_autoptr(json_t) document = document_read(store, CLUSTER_SETTINGS_PATH, NULL);
-    const char *value = json_string_value(find_explicit_value(document, "compat"));
-
-    if (value && wire_get_boolean(document, INCLUDES_0_2, FALSE)) {
-        if (g_str_equal(value, wire_get_string(document, INCLUDES_0_3, "")))
-            return compat_mode_add_0_3(value);
-        return g_intern_string(value);
-    }
-
-    /* It is unset, or was set under 0.3.0. */
-    const char *mode = g_intern_string(value);
-    if (!value)
-        mode = cluster_nodes_default_compat_mode(store);
-    else if (g_str_equal(value, COMPAT_0_1))
-        mode = COMPAT_0_1_ONLY;
-
-    if (cluster_nodes_skipped_0_4(store))
-        return compat_mode_add_0_3(mode);
-    return mode;
-}
-
-static void publish_compat_mode(const Agent *agent, const char *mode)
-{
-    json_t *fields = json_pack("{s:n,s:n}", "compat", "compat_mode");
-
-    if (!g_str_equal(mode, COMPAT_NONE)) {
-        wire_set_string(fields, "compat", compat_mode_to_setting(mode));
-        wire_set_string(fields, "compat_mode", compat_mode_to_field(mode));
-    }
-    inventory_update(agent->inventory, OBJECT_NODE, agent->node, fields);
-}
-
 static void publish_proxy(const Store *store)
 {
     g_autoptr(json_t) document = document_read(store, CLUSTER_SETTINGS_PATH, NULL);
@@ -138,13 +93,6 @@ static void on_settings_changed(const char *path, const StoreDocument *document,
                                 guint64 revision, gpointer user)
 {
     const Agent *agent = user;
-    const char *mode = cluster_settings_get_compat_mode(agent->store);
-
-    if (!g_str_equal(mode, compat_get_emulated_release())) {
-        compat_set_emulated_release(mode);
-        publish_compat_mode(agent, mode);
-    }
-
     publish_proxy(agent->store);
 
     /* Reload the task settings, including move_link and the nodes' addresses in
@@ -178,52 +126,6 @@ static gboolean unset_settings(json_t *document, WireStrings names, GError **err
     return TRUE;
 }
 
-/* 0.3.0 would take the value 0.2 for "unset", and 0.4.0 would ignore 0.3. */
-static gboolean check_nodes_know_compat(const Store *store, const char *value, GError **error)
-{
-    if (!value || !text_is_any(value, COMPAT_0_2, COMPAT_0_3))
-        return TRUE;
-
-    const char *release = g_str_equal(value, COMPAT_0_2) ? "0.3.0" : "0.4.0";
-    g_autofree char *node = cluster_nodes_find_with_release(store, release);
-    if (node)
-        return wire_fail_field(error, WIRE_ERROR_STATE, "compat",
-                               "cannot set compat to %s: %s runs Gantry %s, which lacks "
-                               "that value. Upgrade it first",
-                               value, node, release);
-    return TRUE;
-}
-
-static gboolean check_proxy(const Store *store, const ClusterSettingsSetParams *set,
-                            GError **error)
-{
-    if (!http_proxy_check_settings(set->http_proxy, set->no_proxy, error))
-        return FALSE;
-    if (!set->http_proxy || !*set->http_proxy)
-        return TRUE;
-
-    g_autofree char *node = cluster_nodes_find_lacking(store, FEATURE_HTTP_PROXY, NULL);
-    if (node)
-        return wire_fail_field(
-            error, WIRE_ERROR_STATE, "http_proxy",
-            "cannot set a proxy: %s runs a release before 0.5.0, which would "
-            "ignore it. Upgrade it first",
-            node);
-    return TRUE;
-}
-
-static void put_compat(json_t *document, const char *value)
-{
-    const char *stored = g_str_equal(value, COMPAT_0_3) ? COMPAT_NONE : value;
-    wire_set_string(document, "compat", stored);
-    wire_set_boolean(document, INCLUDES_0_2, TRUE);
-
-    if (g_str_equal(value, COMPAT_NONE))
-        (void)json_object_del(document, INCLUDES_0_3);
-    else
-        wire_set_string(document, INCLUDES_0_3, stored);
-}
-
 StoreTransaction *cluster_settings_build_change(const Store *store, gpointer user,
                                                 GError **error)
 {
@@ -243,9 +145,7 @@ StoreTransaction *cluster_settings_build_change(const Store *store, gpointer use
     if (set.ha_lease > 0 && LEASE_S(set.ha_lease) < LEASE_SHORTEST)
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "ha_lease",
                                     "the HA lease must be 5 to 60 seconds");
-    if (!check_nodes_know_compat(store, set.compat, error))
-        return NULL;
-    if (!check_proxy(store, &set, error))
+    if (!http_proxy_check_settings(set.http_proxy, set.no_proxy, error))
         return NULL;
 
     for (guint i = 0; i < G_N_ELEMENTS(defaults); i++) {
@@ -253,7 +153,5 @@ StoreTransaction *cluster_settings_build_change(const Store *store, gpointer use
         if (value)
             json_object_set(document, defaults[i].name, value);
     }
-    if (set.compat)
-        put_compat(document, set.compat);
     return document_replace(store, CLUSTER_SETTINGS_PATH, document);
 }

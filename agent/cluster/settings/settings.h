@@ -19,13 +19,10 @@ json_t *cluster_settings_get_all(const Store *store);
 json_t *cluster_settings_list_explicit(const Store *store);
 /* Returns a numeric setting, or its default while the store is not loaded. */
 gint64 cluster_settings_get_integer(const Store *store, const char *name);
-/* Returns the mode (backend/wire/compat.h) that the setting `compat` stands for; static. */
-const char *cluster_settings_get_compat_mode(const Store *store);
-/* Until the store is closed, propagates the setting `compat` (backend/wire/compat.h) to this
- * process, to new tasks, and to clients as a field of the node; and the proxy to the node's
+/* Until the store is closed, passes the settings on to new tasks, and the proxy to the node's
  * requests. The store must be loaded. */
 void cluster_settings_watch(Agent *agent);
 /* The DocumentBuild of cluster.settings_set; user is the Request. Fails with WIRE_ERROR_PARAMS
- * or WIRE_ERROR_CONFLICT, or with WIRE_ERROR_STATE if a node is too old for a value. */
+ * or WIRE_ERROR_CONFLICT. */
 StoreTransaction *cluster_settings_build_change(const Store *store, gpointer user,
                                                 GError **error);
