@@ -86,16 +86,26 @@ static gboolean new_guest_lacks_choice(const json_t *params)
     return !restore.over && !restore.given.same_macs;
 }
 
-/* A parameter that was true by default under the mode "0.1", and under `mode`. */
+/* A parameter that was true by default under the mode "0.1", and under `mode`. This describes
+ * stored schedules, so it is not in the rows of the methods. */
 typedef struct {
     const char *method, *parameter, *mode;
     gboolean (*applies)(const json_t *params);
 } OldDefault;
 
 static const OldDefault old_defaults[] = {
-    {"guest.rollback", "old_settings", "0.2", rollback_lacks_choice},
-    {"backup.restore", "old_settings", "0.2", restore_over_lacks_choice},
-    {"backup.restore", "unique", "0.1-only", new_guest_lacks_choice},
+    {.method = "guest.rollback",
+     .parameter = "old_settings",
+     .mode = "0.2",
+     .applies = rollback_lacks_choice},
+    {.method = "backup.restore",
+     .parameter = "old_settings",
+     .mode = "0.2",
+     .applies = restore_over_lacks_choice},
+    {.method = "backup.restore",
+     .parameter = "unique",
+     .mode = "0.1-only",
+     .applies = new_guest_lacks_choice},
 };
 
 static void write_old_defaults(json_t *schedule, const char *mode)
