@@ -6,6 +6,7 @@
 #include "agent/storage/catalog.h"
 #include "agent/storage/query.h"
 #include "backend/base/error_reason.h"
+#include "backend/base/text.h"
 #include "backend/ceph/config.h"
 #include "backend/ceph/downtime.h"
 #include "backend/ceph/probe.h"
@@ -14,8 +15,7 @@
 #include "backend/storage/document.h"
 #include "backend/wire/params/ceph.h"
 #include "backend/wire/params/results.h"
-
-#define POOL_ALARM "ceph/pool/"
+#include "backend/wire/remedy.h"
 
 enum {
     POLL_SECONDS = 60,
@@ -31,7 +31,6 @@ struct CephWatcher {
     guint timer;
     gint64 started;     /* monotonic */
     gint64 poll_began;  /* likewise */
-    json_t *alarms;     /* keys of the raised alarms, as an object */
     GPtrArray *waiting; /* Requests that wait for the Ceph status query in progress */
 };
 
@@ -94,58 +93,55 @@ static gboolean is_ceph_alarm_reporting_node(const Agent *agent, CephStatusResul
                           : is_first_online_node_with_rbd(agent);
 }
 
-/* Adds the keys of the alarms to `raised`. */
-static void raise_unsafe_pool_alarms(const Agent *agent, const json_t *pools, json_t *raised)
+static void add_pool_alarms(const Agent *agent, CephStatusResult status, AlarmList *list)
 {
-    WIRE_EACH (ceph_pool_item, pool, pools) {
-        if (!pool.risk || !*pool.risk)
-            continue;
+    WIRE_EACH (ceph_pool_item, pool, status.pools)
+        if (pool.risk && *pool.risk)
+            alarm_list_add(list, EVENT_WARNING, PROBLEM_CEPH_POOL, pool.pool, agent->node,
+                           "Ceph: %s", pool.risk);
 
-        g_autofree char *key = g_strconcat(POOL_ALARM, pool.pool, NULL);
-        alarms_raise(agent->alarms, EVENT_WARNING, key, agent->node, "Ceph: %s", pool.risk);
-        json_object_set_new(raised, key, json_true());
-    }
+    const gboolean answered = !g_str_equal(status.state, "unreachable");
+    if (!answered || json_object_get(status.json, CEPH_RISKS_UNKNOWN))
+        alarm_list_keep(list, PROBLEM_CEPH_POOL, NULL);
 }
 
-/* A query that failed does not show that a pool has become safe. */
-static void keep_pool_alarms_if_unknown(const CephWatcher *watcher, CephStatusResult status,
-                                        json_t *raised)
+static gboolean is_about_space(const char *check)
 {
-    const gboolean answered = !g_str_equal(status.state, "unreachable");
-    if (answered && !json_object_get(status.json, CEPH_RISKS_UNKNOWN))
-        return;
+    return text_is_any(check, "OSD_NEARFULL", "OSD_BACKFILLFULL", "OSD_FULL", "POOL_NEARFULL",
+                       "POOL_FULL", "PG_BACKFILL_FULL", "PG_RECOVERY_FULL");
+}
 
-    JSON_MEMBERS (key, value, watcher->alarms)
-        if (g_str_has_prefix(key, POOL_ALARM))
-            json_object_set_new(raised, key, json_true());
+static void add_health_alarms(const Agent *agent, CephStatusResult status, AlarmList *list)
+{
+    WIRE_EACH (ceph_problem_item, found, status.problems) {
+        if (g_str_equal(found.severity, "muted"))
+            continue;
+
+        const char *node = ceph_status_find_faulty_node(found.check, status.osds);
+        const gboolean is_error = g_str_equal(found.severity, "error");
+        g_autofree char *text = g_strdup_printf("Ceph: %s: %s", found.text, found.remedy);
+        g_autoptr(json_t) remedy = is_about_space(found.check) ? REMEDY("ceph.add") : NULL;
+        const Problem problem = {.type = PROBLEM_CEPH,
+                                 .subject = found.check,
+                                 .severity = is_error ? EVENT_ERROR : EVENT_WARNING,
+                                 .object = node ? node : agent->node,
+                                 .text = text,
+                                 .remedy = remedy};
+        alarm_list_add_problem(list, &problem);
+    }
 }
 
 static void update_alarms(CephWatcher *watcher, CephStatusResult status)
 {
     const Agent *agent = watcher->agent;
-    json_t *raised = json_object();
-    WIRE_EACH (ceph_problem_item, problem,
-               is_ceph_alarm_reporting_node(agent, status) ? status.problems : NULL) {
-        g_autofree char *key = g_strconcat("ceph/", problem.check, NULL);
-        if (g_str_equal(problem.severity, "muted"))
-            continue;
+    const gboolean reports = is_ceph_alarm_reporting_node(agent, status);
+    AlarmList *list = alarm_list_new();
 
-        const char *node = ceph_status_find_faulty_node(problem.check, status.osds);
-        alarms_raise(agent->alarms,
-                     g_str_equal(problem.severity, "error") ? EVENT_ERROR : EVENT_WARNING, key,
-                     node ? node : agent->node, "Ceph: %s: %s", problem.text, problem.remedy);
-        json_object_set_new(raised, key, json_true());
-    }
-
-    if (status.managed && is_ceph_alarm_reporting_node(agent, status)) {
-        raise_unsafe_pool_alarms(agent, status.pools, raised);
-        keep_pool_alarms_if_unknown(watcher, status, raised);
-    }
-
-    JSON_MEMBERS (key, value, watcher->alarms)
-        if (!json_object_get(raised, key))
-            alarms_clear_by_key(agent->alarms, key);
-    wire_json_unref_and_set(&watcher->alarms, raised);
+    if (reports)
+        add_health_alarms(agent, status, list);
+    if (reports && status.managed)
+        add_pool_alarms(agent, status, list);
+    alarms_replace(agent->alarms, watcher, list);
 }
 
 static void submit_ceph_status_probe(Agent *agent, CephProbe probe, WorkerFunction run,
@@ -264,7 +260,6 @@ void ceph_watcher_free(CephWatcher *watcher)
         return;
     g_clear_handle_id(&watcher->timer, g_source_remove);
     g_ptr_array_unref(watcher->waiting);
-    json_decref(watcher->alarms);
     g_free(watcher);
 }
 

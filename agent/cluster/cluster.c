@@ -48,7 +48,6 @@ struct ClusterManager {
     MembershipView *reported_view; /* membership when events were last logged; NULL: none yet */
     guint grace_timer;
     GPtrArray *waiting;     /* of Request: status requests waiting for corosync.conf */
-    GHashTable *alarms;     /* keys of the raised alarms */
     ClusterLostNodes *lost; /* unreachable nodes */
     ClusterPeerPoll *peer_poll;
 };
@@ -106,16 +105,16 @@ static gboolean is_change_in_progress(const ClusterManager *manager)
            (engine && task_engine_find_by_object(engine, "cluster"));
 }
 
-static gboolean is_alarm_logged_elsewhere(const char *key)
+static gboolean is_alarm_logged_elsewhere(ProblemType type)
 {
-    return g_str_equal(key, "cluster/quorum") || g_str_has_prefix(key, "cluster/node/") ||
-           g_str_has_prefix(key, "cluster/link/");
+    return type == PROBLEM_QUORUM || type == PROBLEM_NODE_DOWN || type == PROBLEM_LINK_DOWN;
 }
 
 static json_t *describe_unraised_problem(const ClusterProblem *problem)
 {
+    g_autofree char *key = problem_format_key(problem->type, problem->subject);
     json_t *item = json_object();
-    wire_set_string(item, "id", problem->key);
+    wire_set_string(item, "id", key);
     wire_set_string(item, "severity", problem->severity == EVENT_ERROR ? "error" : "warning");
     wire_set_string(item, "object", problem->object);
     wire_set_string(item, "text", problem->text);
@@ -132,31 +131,28 @@ static void list_problems(ClusterManager *manager, const ClusterFacts *facts,
     AlarmTable *alarms = manager->agent->alarms;
     const gboolean is_settled =
         is_past_grace_period(manager, facts) && !is_change_in_progress(manager);
-    g_autoptr(GHashTable) before = g_steal_pointer(&manager->alarms);
+    AlarmList *list = alarm_list_new();
     g_autoptr(json_t) unraised = json_array();
 
-    manager->alarms = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
     PTR_EACH (const ClusterProblem, problem, problems) {
-        const gboolean is_raised = before && g_hash_table_contains(before, problem->key);
+        const gboolean is_raised = alarms_is_raised(alarms, problem->type, problem->subject);
         if (problem->raised_elsewhere || (!is_settled && !is_raised)) {
             json_array_append_new(unraised, describe_unraised_problem(problem));
             continue;
         }
 
-        alarms_raise_full(alarms, problem->severity, problem->key, problem->object,
-                          is_alarm_logged_elsewhere(problem->key), "%s", problem->text);
-        g_hash_table_add(manager->alarms, g_strdup(problem->key));
+        alarm_list_add_problem(
+            list, &(Problem){problem->type, problem->subject, problem->severity,
+                             problem->object, problem->text,
+                             .logged_elsewhere = is_alarm_logged_elsewhere(problem->type)});
     }
     alarms_set_unraised(alarms, unraised);
 
     /* While corosync restarts, what it showed before is unknown, and not mended. */
     const gboolean is_unknown = !is_settled && (facts->state != MEMBERSHIP_UP || !facts->view);
-    HASH_EACH (const char, key, before) {
-        if (is_unknown)
-            g_hash_table_add(manager->alarms, g_strdup(key));
-        else if (!g_hash_table_contains(manager->alarms, key))
-            alarms_clear_by_key(alarms, key);
-    }
+    if (is_unknown)
+        alarm_list_keep(list, PROBLEM_NONE, NULL);
+    alarms_replace(alarms, manager, list);
 
     const gboolean needs_another_look = !is_settled || json_array_size(unraised) > 0;
     if (needs_another_look && !manager->grace_timer)
@@ -453,7 +449,6 @@ ClusterManager *cluster_manager_new(Agent *agent, const ClusterHooks *hooks)
 
     ClusterManager *manager = g_new(ClusterManager, 1);
     *manager = (ClusterManager){.agent = agent, .hooks = hooks, .waiting = g_ptr_array_new()};
-    manager->alarms = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
     manager->lost = cluster_lost_nodes_new(agent->local, on_lost_nodes_loaded, manager);
     manager->device = quorum_device_new(agent, answer_status_requests, manager);
     manager->membership = membership_new(groups, &events, manager);
@@ -493,7 +488,6 @@ void cluster_manager_free(ClusterManager *manager)
         request_refuse(request, WIRE_ERROR_CANCELLED, NULL, "the agent is stopping");
 
     g_ptr_array_unref(manager->waiting);
-    g_hash_table_unref(manager->alarms);
     cluster_lost_nodes_free(manager->lost);
     g_clear_pointer(&manager->reported_view, membership_view_unref);
     corosync_text_free(manager->conf);

@@ -1,6 +1,7 @@
 #include "agent/core/alarms.h"
 
 #include "agent/core/inventory.h"
+#include "backend/base/each.h"
 #include "backend/base/text.h"
 #include "backend/wire/message.h"
 #include "backend/wire/quote.h"
@@ -10,6 +11,9 @@
 enum { SPACE_RAISE = 90, SPACE_CLEAR = 88, SPACE_ERROR = 97 };
 
 typedef struct {
+    ProblemType type;
+    char *key, *object;
+    gconstpointer owner;       /* see alarms_replace(); or NULL */
     char *text, *first_text;   /* the alarm's current message, and its first one */
     gboolean logged_elsewhere; /* another module logs when this alarm is raised or cleared */
     EventSeverity severity;
@@ -20,6 +24,11 @@ typedef struct {
     gint64 news_time;
     gboolean held;
 } Alarm;
+
+struct AlarmList {
+    GPtrArray *found; /* of Alarm */
+    GHashTable *kept; /* keys, or the forms of keys that their kinds have */
+};
 
 struct AlarmTable {
     Agent *agent;
@@ -34,6 +43,8 @@ struct AlarmTable {
 static void alarm_free(gpointer data)
 {
     Alarm *alarm = data;
+    g_free(alarm->key);
+    g_free(alarm->object);
     g_free(alarm->text);
     g_free(alarm->first_text);
     json_decref(alarm->remedy);
@@ -48,7 +59,7 @@ AlarmTable *alarms_new(Agent *agent, ProblemRules rules)
     AlarmTable *alarms = g_new0(AlarmTable, 1);
     alarms->agent = agent;
     alarms->rules = rules;
-    alarms->raised = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, alarm_free);
+    alarms->raised = g_hash_table_new_full(g_str_hash, g_str_equal, NULL, alarm_free);
     alarms->facts = json_pack("{s:s}", "name", agent->node);
     return alarms;
 }
@@ -67,50 +78,51 @@ void alarms_free(AlarmTable *alarms)
     g_free(alarms);
 }
 
-static json_t *choose_remedy(const AlarmTable *alarms, const Problem *problem)
+static json_t *choose_remedy(const AlarmTable *alarms, const Alarm *alarm)
 {
-    if (json_is_object(problem->remedy))
-        return json_deep_copy(problem->remedy);
+    if (json_is_object(alarm->remedy))
+        return json_deep_copy(alarm->remedy);
 
-    g_autoptr(json_t) alarm = json_object();
-    wire_set_string(alarm, "id", problem->key);
-    wire_set_string(alarm, "object", problem->object);
-    g_autoptr(json_t) described = alarms->rules.describe_alarm(alarms->facts, alarm);
+    g_autoptr(json_t) item = json_object();
+    wire_set_string(item, "id", alarm->key);
+    wire_set_string(item, "object", alarm->object);
+    g_autoptr(json_t) described = alarms->rules.describe_alarm(alarms->facts, item);
     return json_incref(json_object_get(described, REMEDY_MEMBER));
 }
 
-static void publish_alarm(AlarmTable *alarms, const Problem *problem, gboolean is_new)
+static void publish_alarm(AlarmTable *alarms, const Alarm *alarm, gboolean is_new)
 {
     const Agent *agent = alarms->agent;
     json_t *fields = json_object();
     wire_set_string(fields, "node", agent->node);
-    wire_set_string(fields, "severity", problem->severity == EVENT_ERROR ? "error" : "warning");
-    wire_set_string(fields, "object", problem->object);
-    wire_set_string(fields, "text", problem->text);
-    quote_set(fields, problem->quote);
+    wire_set_string(fields, "severity", alarm->severity == EVENT_ERROR ? "error" : "warning");
+    wire_set_string(fields, "object", alarm->object);
+    wire_set_string(fields, "text", alarm->text);
+    quote_set(fields, alarm->quote);
     if (is_new)
         wire_set_integer(fields, "since", wire_now_unix_seconds());
-    json_object_set_new(fields, REMEDY_MEMBER, choose_remedy(alarms, problem));
+    json_object_set_new(fields, REMEDY_MEMBER, choose_remedy(alarms, alarm));
 
     g_clear_pointer(&alarms->problems, json_decref);
-    inventory_update(agent->inventory, OBJECT_ALARM, problem->key, fields);
+    inventory_update(agent->inventory, OBJECT_ALARM, alarm->key, fields);
 }
 
-static gboolean is_unchanged(const Alarm *alarm, const Problem *problem)
+static gboolean is_unchanged(const Alarm *before, const Alarm *alarm)
 {
-    if (alarm->severity != problem->severity || !g_str_equal(alarm->text, problem->text))
+    if (before->severity != alarm->severity || !g_str_equal(before->text, alarm->text))
         return FALSE;
-    if (alarm->quote != problem->quote && !json_equal(alarm->quote, problem->quote))
+    if (before->quote != alarm->quote && !json_equal(before->quote, alarm->quote))
         return FALSE;
-    if (!json_equal(alarm->remedy, problem->remedy ? problem->remedy : json_null()))
+    if (!json_equal(before->remedy, alarm->remedy))
         return FALSE;
-    return json_equal(alarm->guests, problem->guests ? problem->guests : json_null());
+    return json_equal(before->guests, alarm->guests) &&
+           json_equal(before->fields, alarm->fields);
 }
 
-static gboolean has_new_guest(const Alarm *alarm, const Problem *problem)
+static gboolean has_new_guest(const Alarm *before, const Alarm *alarm)
 {
-    JSON_EACH (guest, problem->guests)
-        if (!wire_array_has(alarm->guests, json_string_value(guest)))
+    JSON_EACH (guest, alarm->guests)
+        if (!wire_array_has(before->guests, json_string_value(guest)))
             return TRUE;
     return FALSE;
 }
@@ -136,46 +148,56 @@ void alarms_announce_change(AlarmTable *alarms)
                      json_pack("{s:I}", "findings_changed", (json_int_t)alarms->announced));
 }
 
-void alarms_raise_problem(AlarmTable *alarms, const Problem *problem)
+static Alarm *alarm_new(const Problem *problem)
 {
-    const Alarm *before = g_hash_table_lookup(alarms->raised, problem->key);
-    g_autoptr(json_t) fields = collect_fields(problem);
-    if (before && is_unchanged(before, problem) && json_equal(before->fields, fields))
-        return;
-
-    const gboolean is_news = !before || has_new_guest(before, problem);
     Alarm *alarm = g_new(Alarm, 1);
-    *alarm = (Alarm){.text = g_strdup(problem->text),
-                     .first_text = g_strdup(before ? before->first_text : problem->text),
+    *alarm = (Alarm){.type = problem->type,
+                     .key = problem_format_key(problem->type, problem->subject),
+                     .object = g_strdup(problem->object),
+                     .text = g_strdup(problem->text),
                      .logged_elsewhere = problem->logged_elsewhere,
                      .severity = problem->severity,
                      .remedy = problem->remedy ? json_deep_copy(problem->remedy) : json_null(),
                      .guests = problem->guests ? json_deep_copy(problem->guests) : json_null(),
                      .quote = json_deep_copy(problem->quote),
-                     .fields = g_steal_pointer(&fields),
-                     .news_time = is_news ? wire_now_unix_seconds() : before->news_time,
-                     .held = before && before->held};
-
-    if (!before && !problem->logged_elsewhere)
-        event_log_add_full(alarms->agent->events, problem->quote, EVENT_CODE_ALARM_RAISED,
-                           problem->severity, problem->object, NULL, "%s", problem->text);
-    publish_alarm(alarms, problem, !before);
-    g_hash_table_replace(alarms->raised, g_strdup(problem->key), alarm);
+                     .fields = collect_fields(problem)};
+    return alarm;
 }
 
-void alarms_raise_full(AlarmTable *alarms, EventSeverity severity, const char *key,
-                       const char *object, gboolean logged_elsewhere, const char *format, ...)
+/* Takes the alarm. */
+static void raise_alarm(AlarmTable *alarms, Alarm *alarm)
+{
+    const Alarm *before = g_hash_table_lookup(alarms->raised, alarm->key);
+    if (before && is_unchanged(before, alarm)) {
+        alarm_free(alarm);
+        return;
+    }
+
+    const gboolean is_news = !before || has_new_guest(before, alarm);
+    alarm->first_text = g_strdup(before ? before->first_text : alarm->text);
+    alarm->news_time = is_news ? wire_now_unix_seconds() : before->news_time;
+    alarm->held = before && before->held;
+
+    if (!before && !alarm->logged_elsewhere)
+        event_log_add_full(alarms->agent->events, alarm->quote, EVENT_CODE_ALARM_RAISED,
+                           alarm->severity, alarm->object, NULL, "%s", alarm->text);
+    publish_alarm(alarms, alarm, !before);
+    g_hash_table_replace(alarms->raised, alarm->key, alarm);
+}
+
+void alarms_raise_problem(AlarmTable *alarms, const Problem *problem)
+{
+    raise_alarm(alarms, alarm_new(problem));
+}
+
+void alarms_raise(AlarmTable *alarms, EventSeverity severity, ProblemType type,
+                  const char *subject, const char *object, const char *format, ...)
 {
     g_autofree char *text = TEXT_FROM_ARGUMENTS(format);
-
-    alarms_raise_problem(alarms, &(Problem){.key = key,
-                                            .severity = severity,
-                                            .object = object,
-                                            .text = text,
-                                            .logged_elsewhere = logged_elsewhere});
+    alarms_raise_problem(alarms, &(Problem){type, subject, severity, object, text});
 }
 
-void alarms_clear_by_key(AlarmTable *alarms, const char *key)
+static void clear_alarm(AlarmTable *alarms, const char *key)
 {
     const Alarm *alarm = g_hash_table_lookup(alarms->raised, key);
     if (!alarm)
@@ -188,6 +210,73 @@ void alarms_clear_by_key(AlarmTable *alarms, const char *key)
     g_clear_pointer(&alarms->problems, json_decref);
     inventory_remove_object(alarms->agent->inventory, OBJECT_ALARM, key);
     g_hash_table_remove(alarms->raised, key);
+}
+
+void alarms_clear(AlarmTable *alarms, ProblemType type, const char *subject)
+{
+    g_autofree char *key = problem_format_key(type, subject);
+    clear_alarm(alarms, key);
+}
+
+gboolean alarms_is_raised(const AlarmTable *alarms, ProblemType type, const char *subject)
+{
+    g_autofree char *key = problem_format_key(type, subject);
+    return g_hash_table_contains(alarms->raised, key);
+}
+
+AlarmList *alarm_list_new(void)
+{
+    AlarmList *list = g_new(AlarmList, 1);
+    list->found = g_ptr_array_new();
+    list->kept = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+    return list;
+}
+
+void alarm_list_add_problem(AlarmList *list, const Problem *problem)
+{
+    Alarm *alarm = alarm_new(problem);
+    g_ptr_array_add(list->found, alarm);
+    g_hash_table_add(list->kept, g_strdup(alarm->key));
+}
+
+void alarm_list_add(AlarmList *list, EventSeverity severity, ProblemType type,
+                    const char *subject, const char *object, const char *format, ...)
+{
+    g_autofree char *text = TEXT_FROM_ARGUMENTS(format);
+    alarm_list_add_problem(list, &(Problem){type, subject, severity, object, text});
+}
+
+void alarm_list_keep(AlarmList *list, ProblemType type, const char *subject)
+{
+    g_hash_table_add(list->kept, problem_format_key(type, subject ? subject : "*"));
+}
+
+static gboolean is_kept(const AlarmList *list, const Alarm *alarm)
+{
+    if (g_hash_table_contains(list->kept, problem_kind_get(PROBLEM_NONE)->key))
+        return TRUE;
+    if (g_hash_table_contains(list->kept, problem_kind_get(alarm->type)->key))
+        return TRUE;
+    return g_hash_table_contains(list->kept, alarm->key);
+}
+
+void alarms_replace(AlarmTable *alarms, gconstpointer owner, AlarmList *list)
+{
+    PTR_EACH (Alarm, alarm, list->found) {
+        alarm->owner = owner;
+        raise_alarm(alarms, alarm);
+    }
+
+    g_autoptr(GPtrArray) ended = g_ptr_array_new_with_free_func(g_free);
+    HASH_EACH (const Alarm, alarm, alarms->raised)
+        if (alarm->owner == owner && !is_kept(list, alarm))
+            g_ptr_array_add(ended, g_strdup(alarm->key));
+    PTR_EACH (const char, key, ended)
+        clear_alarm(alarms, key);
+
+    g_ptr_array_unref(list->found);
+    g_hash_table_unref(list->kept);
+    g_free(list);
 }
 
 void alarms_hold(AlarmTable *alarms, const char *key, gboolean held)
@@ -297,12 +386,12 @@ json_t *alarms_list_problems(AlarmTable *alarms)
 
 void alarms_check_space(AlarmTable *alarms, const char *name, guint64 used, guint64 total)
 {
-    g_autofree char *key = g_strdup_printf("space/%s", name);
     double percent = total ? 100.0 * (double)used / (double)total : 0;
     if (percent >= SPACE_RAISE)
-        alarms_raise(alarms, percent >= SPACE_ERROR ? EVENT_ERROR : EVENT_WARNING, key, name,
+        alarms_raise(alarms, percent >= SPACE_ERROR ? EVENT_ERROR : EVENT_WARNING,
+                     PROBLEM_SPACE, name, name,
                      "%s on %s is %.0f%% full: free space or make it larger", name,
                      alarms->agent->node, percent);
     else if (percent < SPACE_CLEAR)
-        alarms_clear_by_key(alarms, key);
+        alarms_clear(alarms, PROBLEM_SPACE, name);
 }

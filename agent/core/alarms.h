@@ -12,6 +12,7 @@
 
 #include "agent/agent.h"
 #include "agent/core/events.h"
+#include "backend/doctor/kinds.h"
 
 #include <jansson.h>
 
@@ -19,26 +20,26 @@ typedef struct AlarmTable AlarmTable;
 
 /* All members are borrowed. */
 typedef struct {
-    const char *key; /* identifies the problem on this node: CODE, or CODE/SUBJECT */
+    ProblemType type;
+    const char *subject; /* what the * of the kind's key stands for; NULL if it has none */
     EventSeverity severity;
     const char *object; /* what is affected */
     const char *text;
     const json_t *quote; /* of the guest `object` (backend/wire/quote.h), or NULL */
-    /* From REMEDY() of backend/wire/remedy.h. NULL: the default for the key, which is in
-     * backend/doctor/alarms.c. */
+    /* From REMEDY() of backend/wire/remedy.h. NULL: that of its kind. */
     const json_t *remedy;
     /* If each guest has this fault for a reason of its own: their IDs, as an array. One that
      * joins them is news. NULL if there is one cause. */
     const json_t *guests;
     gboolean logged_elsewhere; /* log no events, since others log its start and end */
-    /* These may be NULL. backend/doctor/kinds.c has the default cause for the key. */
+    /* These may be NULL. Its kind has the default cause. */
     const char *cause;     /* a few words */
     const char *details;   /* by default the text */
     const json_t *affects; /* the IDs of the guests that it harms; by default `guests` */
     const char *task;      /* the failed task whose log tells more */
 } Problem;
 
-/* What backend/doctor knows about problems; the core includes no such folder. */
+/* What backend/doctor knows about problems; the core includes only its table of kinds. */
 typedef struct {
     json_t *(*describe_alarm)(const json_t *facts, const json_t *alarm);
     json_t *(*find_acceptance)(const json_t *problem, const json_t *accepted);
@@ -47,16 +48,31 @@ typedef struct {
 AlarmTable *alarms_new(Agent *agent, ProblemRules rules);
 void alarms_free(AlarmTable *alarms);
 
-/* Raises an alarm, or updates the active one with that key. */
+/* Raises an alarm, or updates the active one with that type and subject. */
 void alarms_raise_problem(AlarmTable *alarms, const Problem *problem);
-/* Short forms of alarms_raise_problem(), which format the text. */
-#define alarms_raise(alarms, severity, key, object, ...)                                       \
-    alarms_raise_full(alarms, severity, key, object, FALSE, __VA_ARGS__)
-void alarms_raise_full(AlarmTable *alarms, EventSeverity severity, const char *key,
-                       const char *object, gboolean logged_elsewhere, const char *format, ...)
+/* A short form, which formats the text. */
+void alarms_raise(AlarmTable *alarms, EventSeverity severity, ProblemType type,
+                  const char *subject, const char *object, const char *format, ...)
     G_GNUC_PRINTF(6, 7);
-void alarms_clear_by_key(AlarmTable *alarms, const char *key);
-/* Holds an active alarm, or ends that. */
+void alarms_clear(AlarmTable *alarms, ProblemType type, const char *subject);
+gboolean alarms_is_raised(const AlarmTable *alarms, ProblemType type, const char *subject);
+
+/* All that one survey has found. */
+typedef struct AlarmList AlarmList;
+
+AlarmList *alarm_list_new(void);
+void alarm_list_add_problem(AlarmList *list, const Problem *problem); /* copies it */
+void alarm_list_add(AlarmList *list, EventSeverity severity, ProblemType type,
+                    const char *subject, const char *object, const char *format, ...)
+    G_GNUC_PRINTF(6, 7);
+/* Leaves an alarm as it is, since the survey could not tell. Without a subject, that is each
+ * alarm of the type; with PROBLEM_NONE, each of the owner. */
+void alarm_list_keep(AlarmList *list, ProblemType type, const char *subject);
+/* Raises the alarms of the list, which it frees, and clears the others that this owner's
+ * earlier lists have raised. owner is only compared. */
+void alarms_replace(AlarmTable *alarms, gconstpointer owner, AlarmList *list);
+
+/* Holds an active alarm, or ends that. key: from problem_format_key(). */
 void alarms_hold(AlarmTable *alarms, const char *key, gboolean held);
 /* Returns when the alarm was raised or a guest last joined it, in seconds since 1970; or 0. */
 gint64 alarms_get_news_time(const AlarmTable *alarms, const char *key);

@@ -22,8 +22,6 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
-#define SILENT_KEY "disks"
-
 enum {
     SURVEY_SECONDS = 90,
     SMART_SECONDS = 25, /* for one disk */
@@ -36,7 +34,7 @@ struct DiskMonitor {
     guint timer;
     gboolean waiting; /* the periodic survey is running */
     json_t *readings; /* SMART readings by disk ID */
-    json_t *alarms;   /* currently raised */
+    json_t *alarms;   /* of the last scan, for the pools that the next cannot read */
     /* Sequence numbers of the newest disk scans; older scans change no alarm. */
     guint64 started, evaluated;
 };
@@ -256,17 +254,17 @@ static void update_alarms(DiskMonitor *monitor, const json_t *survey)
 {
     const Agent *agent = monitor->agent;
     json_t *alarms = disk_health_build_alarms(survey, agent->node, monitor->alarms);
-    JSON_MEMBERS (key, alarm, monitor->alarms)
-        if (!json_object_get(alarms, key))
-            alarms_clear_by_key(agent->alarms, key);
-
+    AlarmList *list = alarm_list_new();
     JSON_MEMBERS (key, json, alarms) {
         const DiskAlarm alarm = disk_alarm(json);
-        alarms_raise(agent->alarms, alarm.error ? EVENT_ERROR : EVENT_WARNING, key, agent->node,
-                     "%s", alarm.text);
+        g_autofree char *subject = NULL;
+        const ProblemType type = problem_parse_key(key, &subject);
+        alarm_list_add(list, alarm.error ? EVENT_ERROR : EVENT_WARNING, type, subject,
+                       agent->node, "%s", alarm.text);
     }
 
-    alarms_clear_by_key(agent->alarms, SILENT_KEY);
+    alarms_replace(agent->alarms, monitor, list);
+    alarms_clear(agent->alarms, PROBLEM_DISKS_SILENT, NULL);
     wire_json_unref_and_set(&monitor->alarms, alarms);
 }
 
@@ -295,8 +293,8 @@ static void on_disks_surveyed(gpointer result, const GError *error, gpointer use
 
     monitor->waiting = FALSE;
     if (error && wire_error_code(error) == WIRE_ERROR_TIMEOUT)
-        alarms_raise(agent->alarms, EVENT_WARNING, SILENT_KEY, agent->node, "%s",
-                     error->message);
+        alarms_raise(agent->alarms, EVENT_WARNING, PROBLEM_DISKS_SILENT, NULL, agent->node,
+                     "%s", error->message);
     else if (error)
         g_info("cannot scan the disks: %s", error->message);
 }

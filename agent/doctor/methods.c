@@ -122,6 +122,22 @@ static void advise_on_secure_boot(const json_t *lacking, json_t *advice)
                               names->str);
 }
 
+/* Clients match acceptances with findings, and one of 0.5.0 cannot translate a stored name. */
+static json_t *list_acceptances_of_findings(const Agent *agent, const json_t *findings)
+{
+    json_t *accepted = list_accepted_doctor_findings(agent);
+    WIRE_EACH (finding_item, finding, findings) {
+        json_t *stored = doctor_find_acceptance(finding.json, accepted);
+        if (!g_str_has_prefix(wire_get_string(stored, "finding", ""), "alarm"))
+            continue;
+
+        json_t *translated = json_copy(stored);
+        wire_set_string(translated, "finding", finding.id);
+        json_array_append_new(accepted, translated);
+    }
+    return accepted;
+}
+
 static void on_doctor_input_gathered(const json_t *facts, gpointer user)
 {
     Request *request = user;
@@ -141,7 +157,7 @@ static void on_doctor_input_gathered(const json_t *facts, gpointer user)
         json_pack("{s:s,s:s?,s:i,s:o,s:o,s:o}", "node", request->agent->node, "cluster",
                   node_item(json_object_get(facts, "node")).cluster, "checks",
                   (int)json_array_size(checks), "findings", findings, "accepted",
-                  list_accepted_doctor_findings(request->agent), "advice", advice));
+                  list_acceptances_of_findings(request->agent, findings), "advice", advice));
 }
 
 static void serve_doctor_check(Request *request)
@@ -189,13 +205,26 @@ static StoreTransaction *build_accept_finding_transaction(const Store *store, gp
     return document_replace(store, DOCTOR_ACCEPTED_PATH, document);
 }
 
+/* Removes the acceptance in each form in which it is stored. Returns FALSE if there is none. */
+static gboolean remove_acceptance(json_t *document, const char *finding)
+{
+    g_autofree char *wanted = doctor_translate_name(finding);
+    g_autoptr(json_t) before = json_copy(document);
+    JSON_MEMBERS (name, acceptance, before) {
+        g_autofree char *translated = doctor_translate_name(name);
+        if (g_str_equal(translated, wanted))
+            (void)json_object_del(document, name);
+    }
+    return json_object_size(document) < json_object_size(before);
+}
+
 static StoreTransaction *build_unaccept_finding_transaction(const Store *store, gpointer user,
                                                             GError **error)
 {
     const Request *request = user;
     const char *finding = doctor_revoke_params(request->params).finding;
     g_autoptr(json_t) document = document_read(store, DOCTOR_ACCEPTED_PATH, NULL);
-    if (json_object_del(document, finding) == 0)
+    if (remove_acceptance(document, finding))
         return document_replace(store, DOCTOR_ACCEPTED_PATH, document);
 
     JSON_MEMBERS (id, acceptance, document)

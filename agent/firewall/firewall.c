@@ -17,8 +17,6 @@
 
 #include <unistd.h>
 
-#define ALARM "firewall"
-
 /* Querying the guest drivers for bridge ports delays loading the node's own firewall rules, so
  * these queries are batched. */
 enum { VERIFY_SECONDS = 10, QUERY_BATCH_MS = 1000, QUERY_DEADLINE = 10000 /* ms */ };
@@ -295,13 +293,13 @@ static void report_problems(Firewall *firewall, const GError *error)
     firewall->failed = error != NULL;
 
     if (json_array_size(firewall->problems))
-        alarms_raise(agent->alarms, error ? EVENT_ERROR : EVENT_WARNING, ALARM, agent->node,
-                     "the firewall of %s does not match its rules: %s%s", agent->node,
-                     json_string_value(json_array_get(firewall->problems, 0)),
+        alarms_raise(agent->alarms, error ? EVENT_ERROR : EVENT_WARNING, PROBLEM_FIREWALL, NULL,
+                     agent->node, "the firewall of %s does not match its rules: %s%s",
+                     agent->node, json_string_value(json_array_get(firewall->problems, 0)),
                      json_array_size(firewall->problems) > 1 ? "; see 'gantry firewall status'"
                                                              : "");
     else
-        alarms_clear_by_key(agent->alarms, ALARM);
+        alarms_clear(agent->alarms, PROBLEM_FIREWALL, NULL);
 }
 
 static void on_links_changed(gpointer user)

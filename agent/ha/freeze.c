@@ -2,7 +2,6 @@
  * node can keep its lease without the others; the network may then be taken down. */
 #include "agent/ha/freeze.h"
 #include "agent/cluster/cluster.h"
-#include "agent/cluster/nodes.h"
 #include "agent/cluster/store/store.h"
 #include "agent/core/alarms.h"
 #include "agent/ha/alone.h"
@@ -51,7 +50,6 @@ json_t *ha_freeze_status_json(const Store *store)
 
 static gboolean check_can_freeze_ha(const Agent *agent, GError **error)
 {
-    g_autofree char *older = cluster_nodes_find_lacking(agent->store, FEATURE_HA_FREEZE, NULL);
     const char *node;
 
     if (!cluster_manager_corosync_conf(agent->cluster))
@@ -60,11 +58,6 @@ static gboolean check_can_freeze_ha(const Agent *agent, GError **error)
                          agent->node);
     if (!ha_placement_is_ready(agent, error))
         return FALSE;
-    if (older)
-        return wire_fail(error, WIRE_ERROR_STATE,
-                         "%s runs version 0.1.0, which does not support an HA freeze: upgrade "
-                         "that node first",
-                         older);
 
     for (guint i = 0; *(node = ha_manager_node_name_at(agent->ha, i)); i++)
         if (ha_node_is_lost(agent->ha, node) && ha_manager_node_has_guests(agent->ha, node))
@@ -170,11 +163,11 @@ void ha_poll_freeze_request_and_alarm(HaManager *manager)
     /* Without a majority there is no leader, so each node raises the alarm itself. */
     if (freeze && (cluster_store_is_leader(cluster_manager_get_store(agent->cluster)) ||
                    !ha_manager_store_is_current(manager)))
-        alarms_raise(agent->alarms, EVENT_WARNING, "ha/freeze", agent->node,
+        alarms_raise(agent->alarms, EVENT_WARNING, PROBLEM_HA_FROZEN, NULL, agent->node,
                      "%s. No guest fails over; 'gantry ha thaw' ends it sooner",
                      wire_get_string(freeze, "text", ""));
     else
-        alarms_clear_by_key(agent->alarms, "ha/freeze");
+        alarms_clear(agent->alarms, PROBLEM_HA_FROZEN, NULL);
 }
 
 /* ---- ha.thaw ---- */

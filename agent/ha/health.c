@@ -141,11 +141,6 @@ HaHealth ha_health_assess(const HaEntry *entry, const HaView *view)
     return format_health(RECOVERING, FALSE, "it is being started on %s", node);
 }
 
-static char *alarm_key(const HaEntry *entry)
-{
-    return g_strdup_printf("ha/guest/%d", entry->document->number);
-}
-
 /* Returns TRUE if this node raises the guest's HA alarm: because the guest is on this node, or
  * because this node is the leader and the guest's node cannot. */
 static gboolean this_node_raises_guest_alarm(const HaEntry *entry, const HaView *view)
@@ -162,10 +157,10 @@ void ha_health_update(HaManager *manager, const HaView *view)
     gboolean changed = FALSE;
     HASH_EACH (HaEntry, entry, manager->entries) {
         const HaGuestDocument *document = entry->document;
-        g_autofree char *key = alarm_key(entry);
+        g_autofree char *subject = g_strdup_printf("%d", entry->document->number);
         if (entry->adding || !this_node_raises_guest_alarm(entry, view)) {
             entry->down = 0;
-            alarms_clear_by_key(manager->agent->alarms, key);
+            alarms_clear(manager->agent->alarms, PROBLEM_HA_GUEST, subject);
             continue;
         }
 
@@ -173,13 +168,13 @@ void ha_health_update(HaManager *manager, const HaView *view)
         /* Clear the alarm when the HA state changes, so that raising it again logs an event and
          * sends a notification. */
         if (health.state != UNKNOWN && (!health.alarms || health.state != entry->state))
-            alarms_clear_by_key(manager->agent->alarms, key);
+            alarms_clear(manager->agent->alarms, PROBLEM_HA_GUEST, subject);
         if (health.alarms)
             alarms_raise(manager->agent->alarms,
-                         health.state == FAILED ? EVENT_ERROR : EVENT_WARNING, key,
-                         document->id, "high availability: %s %s %s %s: %s", document->id,
-                         document->name, health.state == FAILED ? "has" : "is", health.state,
-                         health.reason);
+                         health.state == FAILED ? EVENT_ERROR : EVENT_WARNING, PROBLEM_HA_GUEST,
+                         subject, document->id, "high availability: %s %s %s %s: %s",
+                         document->id, document->name, health.state == FAILED ? "has" : "is",
+                         health.state, health.reason);
 
         if (health.state != RECOVERING)
             entry->down = 0;
@@ -196,29 +191,28 @@ void ha_health_update(HaManager *manager, const HaView *view)
 
 void ha_health_clear_alarms(const HaEntry *entry)
 {
-    g_autofree char *key = alarm_key(entry);
-    g_autofree char *stray = g_strdup_printf("ha/stray/%d", entry->document->number);
-    alarms_clear_by_key(entry->manager->agent->alarms, key);
-    alarms_clear_by_key(entry->manager->agent->alarms, stray);
+    g_autofree char *subject = g_strdup_printf("%d", entry->document->number);
+    alarms_clear(entry->manager->agent->alarms, PROBLEM_HA_GUEST, subject);
+    alarms_clear(entry->manager->agent->alarms, PROBLEM_HA_STRAY, subject);
 }
 
 void ha_health_update_node_alarms(const Agent *agent, const char *problem, gboolean has_guests)
 {
     if (problem && has_guests)
-        alarms_raise(agent->alarms, EVENT_ERROR, "ha", agent->node,
+        alarms_raise(agent->alarms, EVENT_ERROR, PROBLEM_HA_NODE, NULL, agent->node,
                      "guests under high availability can't run on %s: %s", agent->node,
                      problem);
     else
-        alarms_clear_by_key(agent->alarms, "ha");
+        alarms_clear(agent->alarms, PROBLEM_HA_NODE, NULL);
 
     const gboolean drained = ha_maintenance_since(agent->store, agent->node) > 0;
     inventory_update(agent->inventory, OBJECT_NODE, agent->node,
                      json_pack("{s:b}", "maintenance", drained));
     if (has_guests && drained)
-        alarms_raise(agent->alarms, EVENT_WARNING, "ha/maintenance", agent->node,
+        alarms_raise(agent->alarms, EVENT_WARNING, PROBLEM_MAINTENANCE, NULL, agent->node,
                      "%s is in maintenance and gets no guests under high availability: end it "
                      "with 'gantry node undrain %s'",
                      agent->node, agent->node);
     else
-        alarms_clear_by_key(agent->alarms, "ha/maintenance");
+        alarms_clear(agent->alarms, PROBLEM_MAINTENANCE, NULL);
 }

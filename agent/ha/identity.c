@@ -155,7 +155,7 @@ static void set_has_local_definition(HaEntry *entry, gboolean is_held)
     entry->copy.is_held = is_held;
 }
 
-/* Whether the local guest is the HA guest's old copy. Version 0.1.0 did not record that, so for
+/* Whether the local guest is the HA guest's old copy. A stored owner may lack that, so for
  * a container this checks that the guest was taken from this node and that the definition
  * matches. */
 static gboolean is_leftover_from_failover(const HaEntry *entry, const GuestSummary *summary)
@@ -231,16 +231,16 @@ static gboolean runs_on_wrong_node(const HaEntry *entry, const Guest *guest)
            !cluster_manager_node_has_left(agent->cluster, document->node);
 }
 
-/* Stops another node's guest that runs here. The HA keeper also kills it, except in 0.1.0. */
+/* Stops another node's guest that runs here. The HA keeper also kills it. */
 static void stop_guest_on_wrong_node(HaEntry *entry, const Guest *guest)
 {
     Agent *agent = entry->manager->agent;
     const HaGuestDocument *document = entry->document;
-    g_autofree char *key = g_strdup_printf("ha/stray/%d", document->number);
+    g_autofree char *subject = g_strdup_printf("%d", document->number);
     gint64 now = ha_clock_now();
     if (entry->copy.stopped && now > entry->copy.stopped + STRAY_ALARM * G_TIME_SPAN_SECOND) {
         entry->copy.stopped = 0;
-        alarms_clear_by_key(agent->alarms, key);
+        alarms_clear(agent->alarms, PROBLEM_HA_STRAY, subject);
     }
 
     if (!ha_entry_runs_on_wrong_node(entry) ||
@@ -249,7 +249,7 @@ static void stop_guest_on_wrong_node(HaEntry *entry, const Guest *guest)
 
     entry->copy.stopped = now;
     alarms_raise(
-        agent->alarms, EVENT_ERROR, key, document->id,
+        agent->alarms, EVENT_ERROR, PROBLEM_HA_STRAY, subject, document->id,
         "%s %s ran on %s although it belongs to %s, and is stopped on %s. If it ran on "
         "both, its disks may be damaged: check its file systems",
         document->id, document->name, agent->node, document->node, agent->node);

@@ -40,7 +40,7 @@ static gint64 wanted_lease_seconds(const HaLeaseDurationTracker *time)
     return MAX(setting ? setting : time->agent->config->ha_lease, floor);
 }
 
-/* Nodes of version 0.1.0 still use the lease time set in gantryd.yaml, so allow for it. */
+/* A node that has not read the setting uses the lease time in gantryd.yaml, so allow for it. */
 static gint64 max_lease_seconds(const HaLeaseDurationTracker *time)
 {
     gint64 seconds = wanted_lease_seconds(time);
@@ -102,7 +102,7 @@ static void update_lease_alarm(HaLeaseDurationTracker *time, const json_t *answe
 
     if (!reply.held || held == seconds) {
         time->differs = 0;
-        alarms_clear_by_key(agent->alarms, "ha/lease");
+        alarms_clear(agent->alarms, PROBLEM_HA_LEASE, NULL);
         return;
     }
 
@@ -110,14 +110,13 @@ static void update_lease_alarm(HaLeaseDurationTracker *time, const json_t *answe
     if (now < time->differs + PATIENCE * G_TIME_SPAN_SECOND)
         return;
 
-    const char *reason =
-        "another node does not allow a longer lease. Upgrade all nodes, and set "
-        "the lease with 'gantry cluster settings ha_lease=SECONDS'";
+    const char *reason = "another node does not allow a longer lease. Set the lease with "
+                         "'gantry cluster settings ha_lease=SECONDS'";
     if (!reply.given.lease)
         reason = "its keeper is of an older version. Restart gantry-keeper.service";
     else if (reply.pinned)
         reason = "its watchdog refuses that timeout. Choose another lease";
-    alarms_raise(agent->alarms, EVENT_WARNING, "ha/lease", agent->node,
+    alarms_raise(agent->alarms, EVENT_WARNING, PROBLEM_HA_LEASE, NULL, agent->node,
                  "the HA lease of %s is %d s, not %d s: %s", agent->node, (int)held,
                  (int)seconds, reason);
 }

@@ -9,14 +9,12 @@
 #include "backend/wire/message.h"
 #include "backend/wire/struct.h"
 
-#define UNPROBED_ALARM "unprobed/links"
-
 enum { DEADLINE_MS = 120000, FAILURES_FOR_ALARM = 6 };
 
 /* The worker adds state and mtu. */
 #define TARGET(X)                                                                              \
     X(TEXT, node)                                                                              \
-    X(TEXT, address) X(TEXT, name) X(TEXT, alarm) X(INTEGER, state) X(INTEGER, mtu)
+    X(TEXT, address) X(TEXT, name) X(TEXT, wire) X(INTEGER, state) X(INTEGER, mtu)
 WIRE_STRUCT(Target, target_of, TARGET)
 
 struct LinkProbes {
@@ -37,15 +35,14 @@ static void add_targets_of_node(json_t *targets, const MembershipNode *node,
             continue;
 
         g_autofree char *name = g_strdup_printf("link %u", link->link);
-        g_autofree char *alarm = g_strdup_printf("path/link/%u", link->link);
-        const Target target = {node->name, link->address, name, alarm};
+        g_autofree char *wire = g_strdup_printf("%u", link->link);
+        const Target target = {node->name, link->address, name, wire};
         json_array_append_new(targets, target_of_json(&target));
     }
 
     if (!migration_address)
         return;
-    const Target target = {node->name, migration_address, "the migration network",
-                           "path/link/migration"};
+    const Target target = {node->name, migration_address, "the migration network", "migration"};
     json_array_append_new(targets, target_of_json(&target));
 }
 
@@ -68,10 +65,7 @@ static json_t *list_targets(const Agent *agent)
         if (cluster_manager_agent_is_silent(agent->cluster, node->id))
             continue;
 
-        g_autofree char *older =
-            cluster_nodes_find_lacking(agent->store, FEATURE_PROBES, node->name);
-        if (!older)
-            add_targets_of_node(targets, node, wire_get_string(migration, node->name, NULL));
+        add_targets_of_node(targets, node, wire_get_string(migration, node->name, NULL));
     }
     return targets;
 }
@@ -98,7 +92,8 @@ static gpointer run_probes(gpointer round, GError **error)
 static void add_result(const LinkProbes *probes, const Target *target)
 {
     const Agent *agent = probes->agent;
-    PathResult result = {target->name, target->node, target->alarm, (PathState)target->state};
+    PathResult result = {target->name, target->node, PROBLEM_LINK_PATH, target->wire,
+                         (PathState)target->state};
     g_autofree char *fault = NULL;
 
     if (result.state == PATH_NARROW) {
@@ -127,12 +122,12 @@ static void on_probed(gpointer result, const GError *error, gpointer user)
 
     if (error) {
         if (++probes->failures >= FAILURES_FOR_ALARM)
-            alarms_raise(agent->alarms, EVENT_WARNING, UNPROBED_ALARM, agent->node,
+            alarms_raise(agent->alarms, EVENT_WARNING, PROBLEM_UNPROBED, "links", agent->node,
                          "%s cannot test its links: %s", agent->node, error->message);
         return;
     }
     probes->failures = 0;
-    alarms_clear_by_key(agent->alarms, UNPROBED_ALARM);
+    alarms_clear(agent->alarms, PROBLEM_UNPROBED, "links");
 
     WIRE_EACH (target_of, target, targets)
         add_result(probes, &target);

@@ -46,13 +46,13 @@ static json_t *net_link_to_json(const LinkTable *table, const GPtrArray *links,
 /* Raises an alarm for a NIC that is up with no carrier, but not for a bridge without ports. */
 static void update_carrier_alarm(const LinkTable *table, const NetLink *link)
 {
-    g_autofree char *key = g_strdup_printf("link/%s", link->name);
     if (link->type == NET_LINK_PHYSICAL && link->state == NET_LINK_NO_CARRIER && link->master)
-        alarms_raise(table->agent->alarms, EVENT_WARNING, key, link->name,
+        alarms_raise(table->agent->alarms, EVENT_WARNING, PROBLEM_CARRIER, link->name,
+                     link->name,
                      "link %s on %s has no carrier: check the cable and the switch's port",
                      link->name, table->agent->node);
     else
-        alarms_clear_by_key(table->agent->alarms, key);
+        alarms_clear(table->agent->alarms, PROBLEM_CARRIER, link->name);
 }
 
 static void on_links_changed(gpointer user)
@@ -78,9 +78,8 @@ static void on_links_changed(gpointer user)
         if (g_hash_table_contains(table->names, name))
             continue;
 
-        g_autofree char *key = g_strconcat("link/", name, NULL);
         inventory_remove_object(table->agent->inventory, OBJECT_LINK, name);
-        alarms_clear_by_key(table->agent->alarms, key);
+        alarms_clear(table->agent->alarms, PROBLEM_CARRIER, name);
     }
 }
 

@@ -18,7 +18,6 @@ typedef struct {
 struct PathTally {
     Agent *agent;
     GHashTable *suspects; /* by "NAME NODE" */
-    json_t *raised;       /* the advice of each alarm, by its key */
 };
 
 static void suspect_free(gpointer data)
@@ -49,7 +48,7 @@ static void count_loss(const PathTally *tally, Suspect *suspect, const PathResul
 
     suspect->passed = 0;
     suspect->is_current = TRUE;
-    text_replace_with_copy(&suspect->alarm, result->alarm);
+    text_replace_owned(&suspect->alarm, problem_format_key(result->type, result->wire));
     text_replace_with_copy(&suspect->fault, result->fault);
     text_replace_with_copy(&suspect->advice, result->advice);
 }
@@ -76,7 +75,8 @@ void path_tally_add(PathTally *tally, const PathResult *result)
 
 /* The object is the end that the failed paths have in common, so that all nodes name the one
  * with the bad port. */
-static void raise_alarm(const PathTally *tally, const char *key, const char *advice)
+static void add_alarm(const PathTally *tally, AlarmList *list, const char *key,
+                      const char *advice)
 {
     g_autoptr(GString) faults = g_string_new(NULL);
     const char *object = NULL;
@@ -96,13 +96,14 @@ static void raise_alarm(const PathTally *tally, const char *key, const char *adv
     if (count > FAULTS_NAMED)
         g_string_append_printf(faults, "; and %u more", count - FAULTS_NAMED);
 
-    alarms_raise(tally->agent->alarms, EVENT_ERROR, key, object, "%s: %s", faults->str, advice);
+    g_autofree char *wire = NULL;
+    const ProblemType type = problem_parse_key(key, &wire);
+    alarm_list_add(list, EVENT_ERROR, type, wire, object, "%s: %s", faults->str, advice);
 }
 
 void path_tally_end_round(PathTally *tally)
 {
-    g_autoptr(json_t) before = tally->raised;
-    tally->raised = json_object();
+    g_autoptr(json_t) failed = json_object(); /* the advice of each alarm, by its key */
 
     HASH_EACH (Suspect, suspect, tally->suspects) {
         if (!suspect->is_current) {
@@ -112,14 +113,13 @@ void path_tally_end_round(PathTally *tally)
 
         suspect->is_current = FALSE;
         if (has_failed(suspect))
-            wire_set_string(tally->raised, suspect->alarm, suspect->advice);
+            wire_set_string(failed, suspect->alarm, suspect->advice);
     }
 
-    JSON_MEMBERS (key, advice, tally->raised)
-        raise_alarm(tally, key, json_string_value(advice));
-    JSON_MEMBERS (key, unused, before)
-        if (!json_object_get(tally->raised, key))
-            alarms_clear_by_key(tally->agent->alarms, key);
+    AlarmList *list = alarm_list_new();
+    JSON_MEMBERS (key, advice, failed)
+        add_alarm(tally, list, key, json_string_value(advice));
+    alarms_replace(tally->agent->alarms, tally, list);
 }
 
 json_t *path_tally_list_faults(const PathTally *tally)
@@ -142,6 +142,5 @@ PathTally *path_tally_new(Agent *agent)
 void path_tally_free(PathTally *tally)
 {
     g_hash_table_unref(tally->suspects);
-    json_decref(tally->raised);
     g_free(tally);
 }

@@ -7,6 +7,7 @@
 #pragma once
 
 #include "agent/agent.h"
+#include "backend/doctor/kinds.h"
 #include "backend/wire/values/path_state.h"
 
 #define PATH_ROUND_SECONDS 10
@@ -16,7 +17,8 @@ typedef struct PathTally PathTally;
 /* All members are borrowed. */
 typedef struct {
     const char *name, *node; /* together they identify the path: a network, and its other end */
-    const char *alarm;       /* the key that it shares with the paths over the same wire */
+    ProblemType type;
+    const char *wire; /* the subject of the alarm that the paths over one wire share */
     PathState state;
     const char *fault, *advice; /* for the alarm's text; unused if the path is whole */
 } PathResult;

@@ -61,16 +61,16 @@ static void update_memory_alarms(const Agent *agent, const NodeMetrics *metrics)
     double memory =
         metrics->mem_total ? 100.0 * (double)metrics->mem_used / (double)metrics->mem_total : 0;
     if (memory >= MEMORY_RAISE)
-        alarms_raise(alarms, EVENT_WARNING, "node/memory", agent->node,
+        alarms_raise(alarms, EVENT_WARNING, PROBLEM_MEMORY, NULL, agent->node,
                      "memory of %s is nearly full: stop or move a guest", agent->node);
     else if (memory < MEMORY_CLEAR)
-        alarms_clear_by_key(alarms, "node/memory");
+        alarms_clear(alarms, PROBLEM_MEMORY, NULL);
 
     if (metrics->psi_mem >= PRESSURE_RAISE)
-        alarms_raise(alarms, EVENT_WARNING, "node/pressure", agent->node,
+        alarms_raise(alarms, EVENT_WARNING, PROBLEM_MEMORY_PRESSURE, NULL, agent->node,
                      "%s is under heavy memory pressure: stop or move a guest", agent->node);
     else if (!(metrics->psi_mem >= PRESSURE_CLEAR))
-        alarms_clear_by_key(alarms, "node/pressure");
+        alarms_clear(alarms, PROBLEM_MEMORY_PRESSURE, NULL);
 }
 
 static gboolean on_tick(gpointer user)

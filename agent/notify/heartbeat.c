@@ -45,11 +45,17 @@ static void on_heartbeat_sent(gpointer result, const GError *error, gpointer use
 
     g_autofree char *name = g_path_get_basename(monitor->path);
     if (!error)
-        alarms_clear_by_key(agent->alarms, monitor->path);
+        alarms_clear(agent->alarms, PROBLEM_HEARTBEAT, name);
     else if (monitor->failures >= FAILURES_MAX)
-        alarms_raise(agent->alarms, EVENT_WARNING, monitor->path, name,
+        alarms_raise(agent->alarms, EVENT_WARNING, PROBLEM_HEARTBEAT, name, name,
                      "%s cannot send its heartbeat to the monitor %s: %s", agent->node, name,
                      error->message);
+}
+
+static void clear_alarm(const Agent *agent, const char *path)
+{
+    g_autofree char *name = g_path_get_basename(path);
+    alarms_clear(agent->alarms, PROBLEM_HEARTBEAT, name);
 }
 
 static void send_if_due(Heartbeats *heartbeats, const StoreDocument *document)
@@ -58,7 +64,7 @@ static void send_if_due(Heartbeats *heartbeats, const StoreDocument *document)
     g_autoptr(json_t) content = document_parse(document->content);
     const NotifyItem target = notify_item(content);
     if (!target.to || g_strcmp0(target.sender, agent->node) != 0) {
-        alarms_clear_by_key(agent->alarms, document->path);
+        clear_alarm(agent, document->path);
         return;
     }
 
@@ -92,7 +98,7 @@ static gboolean on_tick(gpointer user)
     HASH_EACH (const Monitor, monitor, heartbeats->monitors) {
         if (monitor->is_sending || store_get(agent->store, monitor->path))
             continue;
-        alarms_clear_by_key(agent->alarms, monitor->path);
+        clear_alarm(agent, monitor->path);
         HASH_REMOVE(monitor);
     }
     return G_SOURCE_CONTINUE;

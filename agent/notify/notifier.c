@@ -9,7 +9,6 @@
 #include "agent/rpc/request.h"
 #include "agent/store/document.h"
 #include "backend/base/io.h"
-#include "backend/wire/compat.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/results.h"
 #include "backend/wire/quote.h"
@@ -93,11 +92,6 @@ TaskFailures *notifier_get_failures(const Notifier *notifier)
 /* ---- recipients ---- */
 
 /* Returns the key of an unreachable recipient's alarm, which goes to the other recipients. */
-static char *alarm_key(const Target *target)
-{
-    return g_strconcat(NOTIFY_FOLDER "/", target->name, NULL);
-}
-
 static const char *notification_severity_name(const OutboxLine *line)
 {
     if (line->over || line->grave)
@@ -116,13 +110,13 @@ static void queue_notifications_for_target(Target *target, gboolean errors_only,
 {
     g_autoptr(GDateTime) now = g_date_time_new_now_local();
     g_autofree char *clock = g_date_time_format(now, "%Y-%m-%d %H:%M");
-    g_autofree char *own = alarm_key(target);
+    g_autofree char *own = problem_format_key(PROBLEM_NOTIFY, target->name);
 
     PTR_EACH (const OutboxLine, line, lines) {
         if ((errors_only && !line->grave && !line->info) || strcmp(line->key, own) == 0)
             continue;
 
-        /* The end of an older release's alarm repeats its text. */
+        /* The end of an alarm repeats its stored text, which may hold a guest's output. */
         g_autofree char *text = quote_remove_pasted(line->text);
         wire_array_add_printf(target->lines, "%s %s: %.*s%s", clock,
                               notification_severity_name(line), LINE_BYTES, text,
@@ -181,20 +175,15 @@ static void handle_notification_outcome(Notifier *notifier, Target *target, cons
                                         gboolean is_final)
 {
     AlarmTable *alarms = notifier->agent->alarms;
-    g_autofree char *key = alarm_key(target);
     guint sent = target->sent;
     target->sent = 0;
     g_clear_pointer(&target->task, g_free);
 
-    const gboolean old = compat_emulates(COMPAT_NOTIFY_ALARM);
-    if (!problem || old)
-        alarms_clear_by_key(alarms, key);
-    if (!problem || !old)
-        alarms_clear_by_key(alarms, NOTIFY_FOLDER);
-    if (problem)
-        alarms_raise(alarms, old ? EVENT_WARNING : EVENT_ERROR, old ? NOTIFY_FOLDER : key,
-                     target->name, "%s can't be notified of what needs attention: %s",
-                     target->name, problem);
+    if (!problem)
+        alarms_clear(alarms, PROBLEM_NOTIFY, target->name);
+    else
+        alarms_raise(alarms, EVENT_ERROR, PROBLEM_NOTIFY, target->name, target->name,
+                     "%s can't be notified of what needs attention: %s", target->name, problem);
 
     if (problem && !is_final) {
         gint64 pause = MIN((gint64)RETRY << MIN(target->failures, 6), RETRY_MAX);
@@ -328,13 +317,12 @@ static void queue_and_send_notifications(Notifier *notifier, const StoreDocument
 static gboolean prune_notify_target_if_deleted(gpointer name, gpointer value, gpointer user)
 {
     Notifier *notifier = user;
-    g_autofree char *path = alarm_key(value);
+    const Target *target = value;
+    g_autofree char *path = g_strconcat(NOTIFY_FOLDER "/", target->name, NULL);
     if (store_get(notifier->agent->store, path))
         return FALSE;
 
-    alarms_clear_by_key(notifier->agent->alarms, path);
-    alarms_clear_by_key(notifier->agent->alarms,
-                        NOTIFY_FOLDER); /* key in COMPAT_NOTIFY_ALARM */
+    alarms_clear(notifier->agent->alarms, PROBLEM_NOTIFY, target->name);
     notifier->is_changed = TRUE;
     return TRUE;
 }

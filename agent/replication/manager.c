@@ -29,7 +29,7 @@ typedef struct {
     gint64 every; /* the configured replication interval in seconds, as last read */
     gint64 grace; /* after an interval change, the replica is not overdue before this time */
     json_t *last; /* RunReport of the last replication run, or NULL */
-    char *alarm;  /* key of the raised alarm, or NULL */
+    char *alarm;  /* subject of the raised alarm, or NULL */
     gboolean is_behind; /* the replica may lack a disk, so a replication run is due now */
 } RunState;
 
@@ -223,7 +223,7 @@ static const char *describe_lag_reason(const Entry *entry, const char *node,
 static void clear_alarm(const Entry *entry, RunState *runs)
 {
     if (runs->alarm)
-        alarms_clear_by_key(entry->manager->agent->alarms, runs->alarm);
+        alarms_clear(entry->manager->agent->alarms, PROBLEM_REPLICA, runs->alarm);
     g_clear_pointer(&runs->alarm, g_free);
 }
 
@@ -266,12 +266,13 @@ static void check_replication_lag(Entry *entry, const Guest *guest, const char *
     }
 
     if (!runs->alarm)
-        runs->alarm = g_strdup_printf("replica/%d/%s", entry->number, node);
+        runs->alarm = g_strdup_printf("%d/%s", entry->number, node);
     g_autofree char *kept = replica_describe_retained_copy(entry->document, node);
     if (kept)
-        alarms_raise(alarms, EVENT_WARNING, runs->alarm, guest->id, "%s", kept);
+        alarms_raise(alarms, EVENT_WARNING, PROBLEM_REPLICA, runs->alarm, guest->id, "%s",
+                     kept);
     else
-        alarms_raise(alarms, EVENT_WARNING, runs->alarm, guest->id,
+        alarms_raise(alarms, EVENT_WARNING, PROBLEM_REPLICA, runs->alarm, guest->id,
                      is_new ? "%s %s has had no complete replica on %s for over %d s: %s"
                             : "the replica of %s %s on %s is older than %d s: %s",
                      guest->id, guest->summary->name, node, (int)limit,
@@ -396,7 +397,7 @@ static void on_replica_cleanup_done(ReplicaSubprocess *child, const RunReport *o
 {
     Entry *entry = user;
     Agent *agent = entry->manager->agent;
-    g_autofree char *key = g_strdup_printf("replica/%d", entry->number);
+    g_autofree char *subject = g_strdup_printf("%d", entry->number);
 
     entry->child = NULL;
     entry->manager->changes++;
@@ -407,11 +408,11 @@ static void on_replica_cleanup_done(ReplicaSubprocess *child, const RunReport *o
     guest_unsaved_raise_problems(agent);
     entry->has_cleanup_failed = outcome->error && !outcome->busy;
     if (entry->has_cleanup_failed)
-        alarms_raise(agent->alarms, EVENT_WARNING, key, agent->node,
+        alarms_raise(agent->alarms, EVENT_WARNING, PROBLEM_REPLICA, subject, agent->node,
                      "%s cannot clean up its data of the replicated guest %d: %s", agent->node,
                      entry->number, outcome->error);
     else if (!outcome->error)
-        alarms_clear_by_key(agent->alarms, key);
+        alarms_clear(agent->alarms, PROBLEM_REPLICA, subject);
 }
 
 /* Resets the state of this node's replica to "new" if the replica is incomplete, as after a
@@ -503,10 +504,11 @@ static void on_replicas_scanned(gpointer result, const GError *error, gpointer u
     manager->changes += !holdings;
 
     if (holdings)
-        alarms_clear_by_key(manager->agent->alarms, "replica/scan");
+        alarms_clear(manager->agent->alarms, PROBLEM_REPLICA, "scan");
     else if (g_error_matches(error, WIRE_ERROR, WIRE_ERROR_STORAGE))
         alarms_raise(
-            manager->agent->alarms, EVENT_WARNING, "replica/scan", manager->agent->node,
+            manager->agent->alarms, EVENT_WARNING, PROBLEM_REPLICA, "scan",
+            manager->agent->node,
             "%s cannot list its replicas, so guests might fail to start on that node: %s",
             manager->agent->node, error->message);
 

@@ -36,7 +36,6 @@ struct ReplicaProbe {
     gpointer user;
     guint timer;
     gboolean is_running;
-    json_t *alarms; /* keys of the raised alarms */
 };
 
 /* ---- in a worker ---- */
@@ -161,22 +160,21 @@ static char *describe_local_replica_fault(const ReplicaProbe *probe, const json_
 }
 
 static void publish_replica_fault(const ReplicaProbe *probe, int number, Finding found,
-                                  json_t *alarms)
+                                  AlarmList *list)
 {
     const Agent *agent = probe->agent;
     g_autoptr(json_t) document = replica_document_read(agent->store, number);
     const ReplicaDocument replicated = replica_document(document);
     g_autofree char *fault = describe_local_replica_fault(probe, document, found);
-    g_autofree char *key = g_strdup_printf("replica-volumes/%d", number);
+    g_autofree char *subject = g_strdup_printf("%d", number);
 
     if (found.disk && found.source && !found.lost && !found.unknown)
         probe->suspect(number, probe->user);
     if (fault) {
         const Guest *guest = guest_table_find(agent->guests, replicated.guest);
-        wire_set_boolean(alarms, key, TRUE);
-        alarms_raise(agent->alarms, found.source ? EVENT_ERROR : EVENT_WARNING, key,
-                     replicated.guest, "%s%s%s", guest ? guest->summary->name : "",
-                     guest ? ": " : "", fault);
+        alarm_list_add(list, found.source ? EVENT_ERROR : EVENT_WARNING,
+                       PROBLEM_REPLICA_VOLUMES, subject, replicated.guest, "%s%s%s",
+                       guest ? guest->summary->name : "", guest ? ": " : "", fault);
     }
 
     if (g_strcmp0(fault, replica_document_get_volume_fault(document, agent->node)) != 0)
@@ -193,14 +191,10 @@ static void on_replicas_probed(gpointer result, const GError *error, gpointer us
     if (!findings)
         return;
 
-    g_autoptr(json_t) before = probe->alarms;
-    probe->alarms = json_object();
+    AlarmList *list = alarm_list_new();
     JSON_MEMBERS (key, found, findings)
-        publish_replica_fault(probe, (int)strtol(key, NULL, 10), finding(found), probe->alarms);
-
-    JSON_MEMBERS (key, raised, before)
-        if (!json_object_get(probe->alarms, key))
-            alarms_clear_by_key(probe->agent->alarms, key);
+        publish_replica_fault(probe, (int)strtol(key, NULL, 10), finding(found), list);
+    alarms_replace(probe->agent->alarms, probe, list);
 }
 
 static gboolean on_timer(gpointer user)
@@ -209,8 +203,13 @@ static gboolean on_timer(gpointer user)
     g_autoptr(json_t) numbers = json_array();
     DOCUMENT_EACH (document, probe->agent->store, REPLICA_FOLDER)
         wire_array_add_printf(numbers, "%d", replica_vmid_from_store_path(document->path));
-    if (probe->is_running || (!json_array_size(numbers) && !json_object_size(probe->alarms)))
+    if (probe->is_running)
         return G_SOURCE_CONTINUE;
+
+    if (!json_array_size(numbers)) {
+        alarms_replace(probe->agent->alarms, probe, alarm_list_new());
+        return G_SOURCE_CONTINUE;
+    }
 
     g_autoptr(json_t) catalog = storage_catalog_build(probe->agent);
     probe->is_running = TRUE;
@@ -225,7 +224,7 @@ static gboolean on_timer(gpointer user)
 ReplicaProbe *replica_probe_new(Agent *agent, ReplicaVolumeGoneCallback suspect, gpointer user)
 {
     ReplicaProbe *probe = g_new(ReplicaProbe, 1);
-    *probe = (ReplicaProbe){agent, suspect, user, .alarms = json_object()};
+    *probe = (ReplicaProbe){agent, suspect, user};
     probe->timer = g_timeout_add_seconds(STORAGE_EVERY, on_timer, probe);
     return probe;
 }
@@ -233,6 +232,5 @@ ReplicaProbe *replica_probe_new(Agent *agent, ReplicaVolumeGoneCallback suspect,
 void replica_probe_free(ReplicaProbe *probe)
 {
     g_source_remove(probe->timer);
-    json_decref(probe->alarms);
     g_free(probe);
 }

@@ -67,16 +67,10 @@ static void mail_report(ScheduleReport report, OutboxLevel level, const char *te
 
 /* ---- alarms ---- */
 
-static char *format_key(ScheduleReport report, const char *alarm)
+void schedule_report_clear(ScheduleReport report, ProblemType alarm)
 {
-    return g_strconcat("schedule/", report.name, alarm, NULL);
-}
-
-void schedule_report_clear(ScheduleReport report, const char *alarm)
-{
-    g_autofree char *key = format_key(report, alarm);
-    alarms_clear_by_key(report.agent->alarms, key);
-    if (g_str_equal(alarm, SCHEDULE_FAILED))
+    alarms_clear(report.agent->alarms, alarm, report.name);
+    if (alarm == PROBLEM_SCHEDULE_FAILED)
         (void)json_object_del(report.run, "failure");
 }
 
@@ -96,19 +90,20 @@ static gboolean is_due_at_once(ScheduleReport report, const char *key)
     return nodes->len <= 1 && !was_sent_from_here(report, key);
 }
 
-void schedule_report_error(ScheduleReport report, const char *alarm, const char *format, ...)
+void schedule_report_error(ScheduleReport report, ProblemType alarm, const char *format, ...)
 {
     const Agent *agent = report.agent;
     g_autofree char *what = TEXT_FROM_ARGUMENTS(format);
     g_autofree char *text = g_strdup_printf("the schedule %s %s", report.name, what);
-    g_autofree char *key = alarm ? format_key(report, alarm) : NULL;
+    g_autofree char *key =
+        alarm != PROBLEM_NONE ? problem_format_key(alarm, report.name) : NULL;
 
     if (!key || is_due_at_once(report, key))
         notifier_queue_unthrottled(agent->notifier, OUTBOX_ERROR, key, text);
     mail_report(report, OUTBOX_ERROR, text);
 
     if (key)
-        alarms_raise(agent->alarms, EVENT_ERROR, key, report.name, "%s", text);
+        alarms_raise(agent->alarms, EVENT_ERROR, alarm, report.name, report.name, "%s", text);
     else
         event_log_add(agent->events, EVENT_WARNING, report.name, NULL, "%s", text);
 }
@@ -145,11 +140,11 @@ static json_t *build_remedy(ScheduleReport report, Failure failure)
 
 static void raise_failure_alarm(ScheduleReport report, Failure failure)
 {
-    g_autofree char *key = format_key(report, SCHEDULE_FAILED);
     g_autofree char *text = describe_failure(report, failure.error);
     g_autoptr(json_t) remedy = build_remedy(report, failure);
 
-    const Problem problem = {.key = key,
+    const Problem problem = {.type = PROBLEM_SCHEDULE_FAILED,
+                             .subject = report.name,
                              .severity = EVENT_ERROR,
                              .object = report.name,
                              .text = text,
@@ -227,7 +222,7 @@ void schedule_report_failure(ScheduleReport report, const TaskInfo *task, gboole
     else if (is_common)
         failure.remedy = "backup.list";
 
-    g_autofree char *key = format_key(report, SCHEDULE_FAILED);
+    g_autofree char *key = problem_format_key(PROBLEM_SCHEDULE_FAILED, report.name);
     g_autofree char *text = describe_failure(report, error);
     const Failure before = failure_of(json_object_get(report.run, "failure"));
     const gboolean is_update =
@@ -264,7 +259,7 @@ void schedule_report_recall(ScheduleReport report)
 
     if (failure)
         raise_failure_alarm(report, failure_of(failure));
-    else if (g_str_equal(run.state, "failed") && !run.skipped) /* recorded before 0.5.0 */
+    else if (g_str_equal(run.state, "failed") && !run.skipped) /* stored without "failure" */
         raise_failure_alarm(report, (Failure){.error = WIRE_OR(run, error, "see its task")});
 }
 

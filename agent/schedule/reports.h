@@ -11,11 +11,7 @@
 #include "agent/local/task_info.h"
 #include "agent/notify/outbox.h"
 #include "agent/schedule/schedules.h"
-
-/* The key suffixes of a schedule's alarms. */
-#define SCHEDULE_FAILED ""
-#define SCHEDULE_STUCK  "/stuck"
-#define SCHEDULE_MISSED "/missed"
+#include "backend/doctor/kinds.h"
 
 /* All members are borrowed. */
 typedef struct {
@@ -25,11 +21,10 @@ typedef struct {
     json_t *run; /* the record of this node's last run, or NULL */
 } ScheduleReport;
 
-/* Reports "the schedule NAME ..." as an error. alarm: the suffix of an alarm to raise, or NULL.
- */
-void schedule_report_error(ScheduleReport report, const char *alarm, const char *format, ...)
+/* Reports "the schedule NAME ..." as an error. alarm: the one to raise, or PROBLEM_NONE. */
+void schedule_report_error(ScheduleReport report, ProblemType alarm, const char *format, ...)
     G_GNUC_PRINTF(3, 4);
-void schedule_report_clear(ScheduleReport report, const char *alarm);
+void schedule_report_clear(ScheduleReport report, ProblemType alarm);
 
 /* Records and reports the run's "error". task is NULL if none began. is_common: all nodes work
  * on the same data. */

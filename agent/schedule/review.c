@@ -7,27 +7,19 @@
 
 /* The prefixes of the alarms' keys. Under "schedule/" they would be one finding with a failure.
  */
-#define MISREAD  "schedule-time/"
-#define ORPHANED "schedule-author/"
-
-static void clear_alarm(ScheduleReport report, const char *alarm)
-{
-    g_autofree char *key = g_strconcat(alarm, report.name, NULL);
-    alarms_clear_by_key(report.agent->alarms, key);
-}
 
 void schedule_review_clear(ScheduleReport report)
 {
-    clear_alarm(report, MISREAD);
-    clear_alarm(report, ORPHANED);
+    alarms_clear(report.agent->alarms, PROBLEM_SCHEDULE_TIME, report.name);
+    alarms_clear(report.agent->alarms, PROBLEM_SCHEDULE_AUTHOR, report.name);
 }
 
 /* Steals remedy. */
-static void raise_alarm(ScheduleReport report, const char *alarm, EventSeverity severity,
+static void raise_alarm(ScheduleReport report, ProblemType type, EventSeverity severity,
                         const char *text, json_t *remedy)
 {
-    g_autofree char *key = g_strconcat(alarm, report.name, NULL);
-    const Problem problem = {.key = key,
+    const Problem problem = {.type = type,
+                             .subject = report.name,
                              .severity = severity,
                              .object = report.name,
                              .text = text,
@@ -41,7 +33,7 @@ static void raise_alarm(ScheduleReport report, const char *alarm, EventSeverity 
 void schedule_review_times(ScheduleReport report)
 {
     if (!schedule_times_are_misread(report.document)) {
-        clear_alarm(report, MISREAD);
+        alarms_clear(report.agent->alarms, PROBLEM_SCHEDULE_TIME, report.name);
         return;
     }
 
@@ -63,7 +55,7 @@ void schedule_review_times(ScheduleReport report)
 
     json_t *remedy = event ? REMEDY("schedule.set", "name", report.name, "when", typed)
                            : REMEDY("schedule.set", "name", report.name);
-    raise_alarm(report, MISREAD, EVENT_WARNING, text, remedy);
+    raise_alarm(report, PROBLEM_SCHEDULE_TIME, EVENT_WARNING, text, remedy);
 }
 
 /* ---- its author ---- */
@@ -77,7 +69,7 @@ void schedule_review_raise_orphaned(ScheduleReport report, const char *reason)
         "%s --enabled=yes', or remove it",
         report.name, is_job ? "goes on as a job of the cluster, but" : "does not run:", reason,
         report.name);
-    raise_alarm(report, ORPHANED, is_job ? EVENT_WARNING : EVENT_ERROR, text,
+    raise_alarm(report, PROBLEM_SCHEDULE_AUTHOR, is_job ? EVENT_WARNING : EVENT_ERROR, text,
                 REMEDY("schedule.set", "name", report.name, "enabled", "yes"));
 }
 
@@ -107,7 +99,7 @@ static void on_rights_found(const Caller *rights, const GError *error, gpointer 
     const ScheduleDocument document = schedule_document(stored);
     const ScheduleReport report = {review->agent, review->name, &document};
     if (rights)
-        clear_alarm(report, ORPHANED);
+        alarms_clear(report.agent->alarms, PROBLEM_SCHEDULE_AUTHOR, report.name);
     else if (wire_error_code(error) == WIRE_ERROR_NOT_ALLOWED)
         schedule_review_raise_orphaned(report, error->message);
 }
@@ -122,7 +114,7 @@ static gboolean depends_on_author(ScheduleReport report)
 void schedule_review_author(ScheduleReport report, const ScheduleAuthority *authority)
 {
     if (!depends_on_author(report)) {
-        clear_alarm(report, ORPHANED);
+        alarms_clear(report.agent->alarms, PROBLEM_SCHEDULE_AUTHOR, report.name);
         return;
     }
 

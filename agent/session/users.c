@@ -73,10 +73,10 @@ static void on_accounts_applied(gpointer result, const GError *error, gpointer u
     JSON_MEMBERS (name, problem, problems)
         text_append_item(text, "; ", "%s: %s", name, json_string_value(problem));
     if (text->len)
-        alarms_raise(agent->alarms, EVENT_ERROR, "users", agent->node,
+        alarms_raise(agent->alarms, EVENT_ERROR, PROBLEM_ACCOUNTS, NULL, agent->node,
                      "cannot update the users' accounts: %s", text->str);
     else
-        alarms_clear_by_key(agent->alarms, "users");
+        alarms_clear(agent->alarms, PROBLEM_ACCOUNTS, NULL);
 
     wire_json_unref_and_set(&agent->sessions->users->problems, g_steal_pointer(&problems));
     reconciler_end_pass(&agent->sessions->users->reconciler, error);

@@ -151,24 +151,19 @@ static void write_changes(Partner *partner)
 
 /* ---- alarms ---- */
 
-static char *format_key(const Partner *partner, const char *code)
-{
-    return g_strdup_printf("site/%s/%s", code, partner->site);
-}
-
 /* problem.text is empty if there is none. */
-static void set_alarm(const Partner *partner, const char *code, SiteProblem problem)
+static void set_alarm(const Partner *partner, ProblemType type, SiteProblem problem)
 {
     AlarmTable *alarms = partner->monitor->agent->alarms;
-    g_autofree char *key = format_key(partner, code);
     if (!*problem.text) {
-        alarms_clear_by_key(alarms, key);
+        alarms_clear(alarms, type, partner->site);
         return;
     }
 
     g_autoptr(json_t) remedy = REMEDY(problem.method, "site", partner->site);
     alarms_raise_problem(alarms,
-                         &(Problem){.key = key,
+                         &(Problem){.type = type,
+                                    .subject = partner->site,
                                     .severity = problem.is_error ? EVENT_ERROR : EVENT_WARNING,
                                     .object = partner->site,
                                     .text = problem.text,
@@ -178,8 +173,18 @@ static void set_alarm(const Partner *partner, const char *code, SiteProblem prob
 /* problems may be NULL. */
 static void set_alarms(const Partner *partner, const json_t *problems)
 {
-    SPLIT_EACH (code, SITE_PROBLEM_CODES, " ")
-        set_alarm(partner, code, site_problem(wire_array_find(problems, "code", code)));
+    static const struct {
+        const char *code;
+        ProblemType type;
+    } kinds[] = {
+        {"records", PROBLEM_SITE_RECORDS},     {"due", PROBLEM_SITE_DUE},
+        {"conflict", PROBLEM_SITE_CONFLICT},   {"late", PROBLEM_SITE_LATE},
+        {"blocked", PROBLEM_SITE_BLOCKED},     {"unprotected", PROBLEM_SITE_UNPROTECTED},
+        {"originals", PROBLEM_SITE_ORIGINALS}, {"jobs", PROBLEM_SITE_JOBS}};
+
+    for (size_t i = 0; i < G_N_ELEMENTS(kinds); i++)
+        set_alarm(partner, kinds[i].type,
+                  site_problem(wire_array_find(problems, "code", kinds[i].code)));
 }
 
 static gboolean holds_guests(const Partner *partner)
@@ -207,7 +212,7 @@ static void set_wait_alarm(const Partner *partner)
             "recovered them: %s. If it has not, 'gantry guest start' starts one",
             partner->site, failure->message);
 
-    set_alarm(partner, "wait",
+    set_alarm(partner, PROBLEM_SITE_WAIT,
               (SiteProblem){
                   .is_error = true, .text = text ? text : "", .method = "cluster.site_sync"});
 }
@@ -366,7 +371,7 @@ static gboolean on_tick(gpointer user)
         }
 
         set_alarms(partner, NULL);
-        set_alarm(partner, "wait", site_problem(NULL));
+        set_alarm(partner, PROBLEM_SITE_WAIT, site_problem(NULL));
         if (can_be_freed(partner))
             HASH_REMOVE(partner);
     }

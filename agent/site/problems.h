@@ -9,8 +9,6 @@
     X(TEXT, code) X(BOOLEAN, is_error) X(TEXT, text) X(TEXT, method) X(JSON, guests)
 WIRE_STRUCT(SiteProblem, site_problem, SITE_PROBLEM)
 
-#define SITE_PROBLEM_CODES "records due conflict late blocked unprotected originals jobs"
-
 /* Returns a new array of SiteProblem, worst first. */
 json_t *site_problems_list(const SiteLedger *ledger);
 

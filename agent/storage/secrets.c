@@ -279,10 +279,10 @@ static void on_libvirt_secrets_synced(gpointer result, const GError *error, gpoi
     const Agent *agent = user;
     /* If libvirt is down or hung, it already has its own alarm. */
     if (g_error_matches(error, WIRE_ERROR, WIRE_ERROR_FAILED))
-        alarms_raise(agent->alarms, EVENT_ERROR, "libvirt-secrets", agent->node, "%s",
-                     error->message);
+        alarms_raise(agent->alarms, EVENT_ERROR, PROBLEM_LIBVIRT_SECRETS, NULL, agent->node,
+                     "%s", error->message);
     else if (!error)
-        alarms_clear_by_key(agent->alarms, "libvirt-secrets");
+        alarms_clear(agent->alarms, PROBLEM_LIBVIRT_SECRETS, NULL);
 }
 
 void storage_secrets_sync_to_libvirt(Agent *agent)

@@ -131,12 +131,6 @@ static Entry *ensure_storage_entry(StorageTable *table, const char *name, json_t
 
 /* ---- publishing results ---- */
 
-static void clear_alarm(const StorageTable *table, const char *kind, const Entry *entry)
-{
-    g_autofree char *key = g_strdup_printf("%s/%s", kind, entry->name);
-    alarms_clear_by_key(table->agent->alarms, key);
-}
-
 /* document is NULL for a libvirt pool. */
 static gboolean is_storage_shared(const json_t *document)
 {
@@ -162,22 +156,20 @@ static void publish_storage_to_inventory(StorageTable *table, Entry *entry,
                                known ? json_integer((json_int_t)storage->used) : json_null(),
                                "stale_since", "shared", is_storage_shared(entry->document)));
 
-    clear_alarm(table, "silent", entry);
-    g_autofree char *failed = g_strdup_printf("storage/%s", entry->name);
+    alarms_clear(table->agent->alarms, PROBLEM_STORAGE_SILENT, entry->name);
     g_autofree char *subject = g_strdup_printf("storage %s: ", entry->name);
     const char *reason = storage->reason ? storage->reason : "it can't be used";
     if (storage->state == STORAGE_FAILED)
-        alarms_raise(table->agent->alarms, EVENT_ERROR, failed, entry->name,
-                     "storage %s on %s: %s", entry->name, table->agent->node,
+        alarms_raise(table->agent->alarms, EVENT_ERROR, PROBLEM_STORAGE_FAILED, entry->name,
+                     entry->name, "storage %s on %s: %s", entry->name, table->agent->node,
                      g_str_has_prefix(reason, subject) ? reason + strlen(subject) : reason);
     else
-        alarms_clear_by_key(table->agent->alarms, failed);
+        alarms_clear(table->agent->alarms, PROBLEM_STORAGE_FAILED, entry->name);
 }
 
 static void publish_unresponsive_storage(StorageTable *table, const Entry *entry,
                                          const GError *error)
 {
-    g_autofree char *key = g_strdup_printf("silent/%s", entry->name);
     const StorageDocument document = storage_document(entry->document);
     inventory_update(
         table->agent->inventory, OBJECT_STORAGE, entry->name,
@@ -186,12 +178,12 @@ static void publish_unresponsive_storage(StorageTable *table, const Entry *entry
                   wire_json_string_new(entry->trouble ? entry->trouble : error->message),
                   "stale_since", (json_int_t)entry->answered));
 
-    clear_alarm(table, "storage", entry);
+    alarms_clear(table->agent->alarms, PROBLEM_STORAGE_FAILED, entry->name);
     if (!entry->document)
         return; /* see update_libvirt_pools_alarm() */
-    alarms_raise(table->agent->alarms, EVENT_ERROR, key, entry->name,
-                 "storage %s on %s does not answer: check its server or disk", entry->name,
-                 table->agent->node);
+    alarms_raise(table->agent->alarms, EVENT_ERROR, PROBLEM_STORAGE_SILENT, entry->name,
+                 entry->name, "storage %s on %s does not answer: check its server or disk",
+                 entry->name, table->agent->node);
 }
 
 /* ---- the alarm for a storage that is filling up ---- */
@@ -240,37 +232,35 @@ static char *format_time_left(gint64 left)
 static void update_storage_full_alarm(const Agent *agent, Entry *entry,
                                       const Measurement *measured)
 {
-    g_autofree char *key = g_strdup_printf("full/%s", entry->name);
     const double percent = 100 * measured->fullness;
     g_autofree char *left = format_time_left(update_forecast(agent, entry, measured));
     const FullLimits *limits =
         node_mounts_omit_type(measured->filesystem) ? &directory_limits : &pool_limits;
 
     if (percent >= limits->warning)
-        alarms_raise(agent->alarms, percent >= limits->error ? EVENT_ERROR : EVENT_WARNING, key,
-                     entry->name,
+        alarms_raise(agent->alarms, percent >= limits->error ? EVENT_ERROR : EVENT_WARNING,
+                     PROBLEM_STORAGE_FULL, entry->name, entry->name,
                      "storage %s on %s is %.0f%% full%s: guests stop when it fills up; delete "
                      "volumes or make it larger",
                      entry->name, agent->node, percent, left);
     else if (percent < limits->clear)
-        alarms_clear_by_key(agent->alarms, key);
+        alarms_clear(agent->alarms, PROBLEM_STORAGE_FULL, entry->name);
 }
 
 static void update_metadata_alarm(const Agent *agent, const Entry *entry, double fullness)
 {
     enum { CLEAR = 70, WARNING = 75, ERROR = 95 };
-    g_autofree char *key = g_strdup_printf("metadata/%s", entry->name);
     const double percent = 100 * fullness;
 
     if (percent >= WARNING)
-        alarms_raise(agent->alarms, percent >= ERROR ? EVENT_ERROR : EVENT_WARNING, key,
-                     entry->name,
+        alarms_raise(agent->alarms, percent >= ERROR ? EVENT_ERROR : EVENT_WARNING,
+                     PROBLEM_METADATA_FULL, entry->name, entry->name,
                      "the metadata of the volume group of storage %s on %s is %.0f%% full: "
                      "snapshots, resizing and new disks fail when it fills up; delete "
                      "snapshots, or move disks to another storage",
                      entry->name, agent->node, percent);
     else if (percent < CLEAR)
-        alarms_clear_by_key(agent->alarms, key);
+        alarms_clear(agent->alarms, PROBLEM_METADATA_FULL, entry->name);
 }
 
 /* ---- storages of the catalog ---- */
@@ -324,7 +314,7 @@ static void update_unverified_alarm(const StorageTable *table, Entry *entry, con
 {
     if (!reason) {
         entry->unverified_since = 0;
-        clear_alarm(table, "unverified", entry);
+        alarms_clear(table->agent->alarms, PROBLEM_STORAGE_UNVERIFIED, entry->name);
         return;
     }
 
@@ -334,8 +324,8 @@ static void update_unverified_alarm(const StorageTable *table, Entry *entry, con
     if (now - entry->unverified_since < UNVERIFIED_SECONDS * G_TIME_SPAN_SECOND)
         return;
 
-    g_autofree char *key = g_strdup_printf("unverified/%s", entry->name);
-    alarms_raise(table->agent->alarms, EVENT_WARNING, key, entry->name,
+    alarms_raise(table->agent->alarms, EVENT_WARNING, PROBLEM_STORAGE_UNVERIFIED, entry->name,
+                 entry->name,
                  "%s cannot verify that it shares storage %s with the other nodes: %s",
                  table->agent->node, entry->name, reason);
 }
@@ -367,12 +357,12 @@ static char *check_marker(const StorageTable *table, Entry *entry, const Measure
 static void update_paths_alarm(const StorageTable *table, const Entry *entry,
                                const char *problem)
 {
-    g_autofree char *key = g_strdup_printf("san/%s", entry->name);
     if (problem)
-        alarms_raise(table->agent->alarms, EVENT_WARNING, key, entry->name,
-                     "storage %s on %s: %s", entry->name, table->agent->node, problem);
+        alarms_raise(table->agent->alarms, EVENT_WARNING, PROBLEM_SAN_PATHS, entry->name,
+                     entry->name, "storage %s on %s: %s", entry->name, table->agent->node,
+                     problem);
     else
-        alarms_clear_by_key(table->agent->alarms, key);
+        alarms_clear(table->agent->alarms, PROBLEM_SAN_PATHS, entry->name);
 }
 
 static void publish_storage_usage(StorageTable *table, Entry *entry, const json_t *answer,
@@ -496,7 +486,7 @@ static void remove_vanished_pools(StorageTable *table)
     HASH_EACH (const Entry, entry, table->entries) {
         if (!is_libvirt_pool(entry) || entry->round == table->round)
             continue;
-        clear_alarm(table, "storage", entry);
+        alarms_clear(table->agent->alarms, PROBLEM_STORAGE_FAILED, entry->name);
         inventory_remove_object(table->agent->inventory, OBJECT_STORAGE, entry->name);
         HASH_REMOVE(entry);
     }
@@ -507,14 +497,14 @@ static void remove_vanished_pools(StorageTable *table)
 static void update_libvirt_pools_alarm(const StorageTable *table, gboolean unresponsive)
 {
     const Agent *agent = table->agent;
-    if (unresponsive && !inventory_find(agent->inventory, OBJECT_ALARM, "driver/kvm"))
+    if (unresponsive && !alarms_is_raised(agent->alarms, PROBLEM_LIBVIRT, NULL))
         alarms_raise(
-            agent->alarms, EVENT_ERROR, "pools", agent->node,
+            agent->alarms, EVENT_ERROR, PROBLEM_LIBVIRT_POOLS, NULL, agent->node,
             "libvirt's storage pools on %s do not answer: check libvirtd, and the pools' "
             "servers and disks",
             agent->node);
     else
-        alarms_clear_by_key(agent->alarms, "pools");
+        alarms_clear(agent->alarms, PROBLEM_LIBVIRT_POOLS, NULL);
 }
 
 static void on_pools_listed(gpointer result, const GError *error, gpointer user)
@@ -632,12 +622,12 @@ static gboolean unregister_removed_storages(StorageTable *table)
         if (is_libvirt_pool(entry) || entry->round == table->round)
             continue;
 
-        clear_alarm(table, "silent", entry);
-        clear_alarm(table, "storage", entry);
-        clear_alarm(table, "full", entry);
-        clear_alarm(table, "metadata", entry);
-        clear_alarm(table, "unverified", entry);
-        clear_alarm(table, "san", entry);
+        alarms_clear(table->agent->alarms, PROBLEM_STORAGE_SILENT, entry->name);
+        alarms_clear(table->agent->alarms, PROBLEM_STORAGE_FAILED, entry->name);
+        alarms_clear(table->agent->alarms, PROBLEM_STORAGE_FULL, entry->name);
+        alarms_clear(table->agent->alarms, PROBLEM_METADATA_FULL, entry->name);
+        alarms_clear(table->agent->alarms, PROBLEM_STORAGE_UNVERIFIED, entry->name);
+        alarms_clear(table->agent->alarms, PROBLEM_SAN_PATHS, entry->name);
         inventory_remove_object(table->agent->inventory, OBJECT_STORAGE, entry->name);
 
         StorageJob *work = storage_job_new(entry, "leave", LIST_SECONDS);

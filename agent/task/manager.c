@@ -378,10 +378,11 @@ static void on_tasks_loaded(const GError *error, gpointer user)
 {
     TaskManager *manager = user;
     if (error)
-        alarms_raise(manager->agent->alarms, EVENT_ERROR, "tasks", manager->agent->node,
-                     "no task can be started on %s: %s", manager->agent->node, error->message);
+        alarms_raise(manager->agent->alarms, EVENT_ERROR, PROBLEM_TASKS_DATABASE, NULL,
+                     manager->agent->node, "no task can be started on %s: %s",
+                     manager->agent->node, error->message);
     else
-        alarms_clear_by_key(manager->agent->alarms, "tasks");
+        alarms_clear(manager->agent->alarms, PROBLEM_TASKS_DATABASE, NULL);
 
     /* Publish unfinished tasks again, so that the hooks of their TaskKind run, also for tasks
      * that finished while the agent was down. */
@@ -400,9 +401,10 @@ static void on_database_health(DatabaseHealth health, const GError *reason, gpoi
 {
     Agent *agent = user;
     if (reason)
-        alarms_raise(agent->alarms, EVENT_ERROR, "local", agent->node, "%s", reason->message);
+        alarms_raise(agent->alarms, EVENT_ERROR, PROBLEM_LOCAL_DATABASE, NULL, agent->node,
+                     "%s", reason->message);
     else
-        alarms_clear_by_key(agent->alarms, "local");
+        alarms_clear(agent->alarms, PROBLEM_LOCAL_DATABASE, NULL);
 }
 
 static gboolean on_task_retention_timer(gpointer user)

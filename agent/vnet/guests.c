@@ -170,23 +170,18 @@ char *vnet_guests_format_outside_pool_warning(VnetGuests *guests, const char *ne
 
 /* ---- reviewing ---- */
 
-static char *alarm_key(int number)
-{
-    return g_strdup_printf("vnet/guest/%d", number);
-}
-
 static gboolean clear_alarm_if_resolved(gpointer number, gpointer unused, gpointer user)
 {
     const VnetGuests *guests = user;
     g_autoptr(json_t) guest =
         vnet_lookup_guest_by_number(guests->agent, GPOINTER_TO_INT(number));
-    g_autofree char *key = alarm_key(GPOINTER_TO_INT(number));
+    g_autofree char *subject = g_strdup_printf("%d", GPOINTER_TO_INT(number));
     const CachedGuest *known = g_hash_table_lookup(guests->known, number);
 
     gboolean is_over = (known && known->settled) ||
                        !g_str_equal(cluster_guest_item(guest).node, guests->agent->node);
     if (is_over)
-        alarms_clear_by_key(guests->agent->alarms, key);
+        alarms_clear(guests->agent->alarms, PROBLEM_VNET_GUEST, subject);
     return is_over;
 }
 
@@ -211,10 +206,10 @@ static gboolean sync_ip_leases_of_guest(VnetGuests *guests, VnetLeases *leases,
     if (assigned)
         return vnet_leases_prune(leases, guest->number, seen && *seen ? seen : NULL);
 
-    g_autofree char *key = alarm_key(guest->number);
+    g_autofree char *subject = g_strdup_printf("%d", guest->number);
     g_hash_table_add(guests->alarmed, GINT_TO_POINTER(guest->number));
-    alarms_raise(guests->agent->alarms, EVENT_WARNING, key, guest->id, "%s %s: %s", guest->id,
-                 guest->summary->name, error->message);
+    alarms_raise(guests->agent->alarms, EVENT_WARNING, PROBLEM_VNET_GUEST, subject, guest->id,
+                 "%s %s: %s", guest->id, guest->summary->name, error->message);
     return FALSE;
 }
 

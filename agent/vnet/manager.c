@@ -1,7 +1,6 @@
 #include "agent/vnet/manager.h"
 
 #include "agent/cluster/cluster.h"
-#include "agent/cluster/nodes.h"
 #include "agent/core/alarms.h"
 #include "agent/storage/catalog.h"
 #include "agent/store/document.h"
@@ -217,21 +216,15 @@ static void publish_node_vnet_status(VnetManager *manager)
                  manager);
 }
 
-static void update_alarms(const VnetManager *manager, const json_t *before)
+static void update_alarms(const VnetManager *manager)
 {
     const Agent *agent = manager->agent;
-    JSON_MEMBERS (name, unused, before) {
-        g_autofree char *key = g_strconcat("vnet/network/", name, NULL);
-        if (!vnet_manager_get_network_problem(manager, name))
-            alarms_clear_by_key(agent->alarms, key);
-    }
-
-    JSON_MEMBERS (name, problem, get_last_vnet_apply_problems(manager)) {
-        g_autofree char *key = g_strconcat("vnet/network/", name, NULL);
-        alarms_raise(agent->alarms, EVENT_ERROR, key, agent->node,
-                     "virtual network %s does not work on %s: %s", name, agent->node,
-                     json_string_value(problem));
-    }
+    AlarmList *list = alarm_list_new();
+    JSON_MEMBERS (name, problem, get_last_vnet_apply_problems(manager))
+        alarm_list_add(list, EVENT_ERROR, PROBLEM_VNET, name, agent->node,
+                       "virtual network %s does not work on %s: %s", name, agent->node,
+                       json_string_value(problem));
+    alarms_replace(agent->alarms, manager, list);
 }
 
 /* ---- applying ---- */
@@ -239,11 +232,11 @@ static void update_alarms(const VnetManager *manager, const json_t *before)
 static void on_vnet_plan_applied(gpointer outcome, const GError *error, gpointer user)
 {
     VnetManager *manager = user;
-    g_autoptr(json_t) before = manager->outcome;
     const VnetPlan plan = vnet_plan_of(manager->plan);
     const json_t *networks = vnet_get_definitions(plan.config);
 
-    manager->outcome = outcome ? outcome : json_pack("{s:{}}", "problems");
+    wire_json_unref_and_set(&manager->outcome,
+                            outcome ? outcome : json_pack("{s:{}}", "problems"));
     json_t *problems = json_object_get(manager->outcome, "problems");
     JSON_MEMBERS (name, unused, networks) {
         gint64 mtu = wire_get_integer(plan.mtus, name, 0);
@@ -259,7 +252,7 @@ static void on_vnet_plan_applied(gpointer outcome, const GError *error, gpointer
 
     manager->ran = manager->restored = g_get_monotonic_time();
     manager->has_any = !outcome || json_object_size(networks) || json_object_size(problems);
-    update_alarms(manager, vnet_outcome_of(before).problems);
+    update_alarms(manager);
     nft_warn_if_rules_were_flushed(manager->agent);
 
     reconciler_end_pass(&manager->runs, NULL);
@@ -287,17 +280,14 @@ static void apply_vnet_plan_if_changed(VnetManager *manager, const json_t *confi
 
 /* ---- importing the networks of a node that joins a cluster ---- */
 
-static gboolean add_vnet_to_config_if_valid(const VnetManager *manager, json_t *config,
-                                            const char *name, const json_t *network,
-                                            GError **error)
+static gboolean add_vnet_to_config_if_valid(json_t *config, const char *name,
+                                            const json_t *network, GError **error)
 {
-    g_autofree char *older =
-        cluster_nodes_find_lacking(manager->agent->store, FEATURE_VNETS, NULL);
     g_autoptr(json_t) tried = json_deep_copy(config);
-    if (older)
-        return wire_fail(error, WIRE_ERROR_VERSION, "%s runs an older Gantry", older);
-    return vnet_config_add(tried, name, network, error) &&
-           json_object_update(config, tried) == 0;
+    if (!vnet_config_add(tried, name, network, error))
+        return FALSE;
+
+    return json_object_update(config, tried) == 0;
 }
 
 static StoreTransaction *build_pre_join_vnets_transaction(const Store *store, gpointer user,
@@ -310,15 +300,16 @@ static StoreTransaction *build_pre_join_vnets_transaction(const Store *store, gp
     JSON_MEMBERS (name, network, vnet_get_definitions(manager->left_over)) {
         g_autoptr(GError) failure = NULL;
         if (!vnet_find(config, name, NULL) &&
-            !add_vnet_to_config_if_valid(manager, config, name, network, &failure))
+            !add_vnet_to_config_if_valid(config, name, network, &failure))
             alarms_raise(
-                agent->alarms, EVENT_ERROR, "vnet/joined", agent->node,
+                agent->alarms, EVENT_ERROR, PROBLEM_VNET_JOIN, "joined", agent->node,
                 "the cluster could not adopt the virtual network %s of the new node %s: %s",
                 name, agent->node, failure->message);
     }
 
     if (json_array_size(vnet_get_port_forwards(manager->left_over)))
-        alarms_raise(agent->alarms, EVENT_WARNING, "vnet/joined-forwards", agent->node,
+        alarms_raise(agent->alarms, EVENT_WARNING, PROBLEM_VNET_JOIN, "joined-forwards",
+                     agent->node,
                      "%s has joined a cluster, which removed its port forwards: add them again "
                      "with 'gantry vnet forward'",
                      agent->node);

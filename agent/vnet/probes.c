@@ -8,8 +8,6 @@
 #include "backend/vnet/beacon.h"
 #include "backend/wire/message.h"
 
-#define UNPROBED_ALARM "unprobed/vnets"
-
 enum {
     PATHS_PER_TICK = 1000,   /* with more, a round takes several ticks */
     FRAMES_PER_TICK = 50000, /* more than the socket holds */
@@ -59,15 +57,18 @@ static PathState take_state(VnetProbes *probes, const NetLink *bridge, const cha
 static void add_result(const VnetProbes *probes, const Vnet *vnet, int mtu, PathResult result)
 {
     const char *own = probes->agent->node;
-    g_autofree char *alarm = NULL, *fault = NULL, *advice = NULL;
+    g_autofree char *link = NULL, *fault = NULL, *advice = NULL;
 
     if (vnet_kind(vnet)->is_tunneled) {
-        alarm = g_strdup_printf("path/vxlan/%d", (int)vnet->link);
+        link = g_strdup_printf("%d", (int)vnet->link);
+        result.type = PROBLEM_TUNNEL_PATH;
+        result.wire = link;
         advice = g_strdup_printf("open UDP port %d between the nodes' addresses on link %d",
                                  VNET_VXLAN_PORT, (int)vnet->link);
         result.advice = advice;
     } else {
-        alarm = g_strconcat("path/vlan/", vnet->parent, NULL);
+        result.type = PROBLEM_VLAN_PATH;
+        result.wire = vnet->parent;
         result.advice = "allow the VLAN on the nodes' switch ports";
     }
 
@@ -82,7 +83,6 @@ static void add_result(const VnetProbes *probes, const Vnet *vnet, int mtu, Path
                                 result.node, own);
     }
 
-    result.alarm = alarm;
     result.fault = fault;
     path_tally_add(probes->tally, &result);
 }
@@ -161,7 +161,7 @@ static json_t *list_uplinks(const VnetProbes *probes, const Facts *facts)
 static void report_unprobed(const VnetProbes *probes, const GError *error)
 {
     const Agent *agent = probes->agent;
-    alarms_raise(agent->alarms, EVENT_WARNING, UNPROBED_ALARM, agent->node,
+    alarms_raise(agent->alarms, EVENT_WARNING, PROBLEM_UNPROBED, "vnets", agent->node,
                  "%s cannot test its virtual networks: %s", agent->node, error->message);
 }
 
@@ -173,7 +173,7 @@ static void probe_networks(VnetProbes *probes, const json_t *config, const json_
         report_unprobed(probes, error);
         return;
     }
-    alarms_clear_by_key(probes->agent->alarms, UNPROBED_ALARM);
+    alarms_clear(probes->agent->alarms, PROBLEM_UNPROBED, "vnets");
 
     g_autoptr(GHashTable) by_name = g_hash_table_new(g_str_hash, g_str_equal);
     PTR_EACH (NetLink, link, links)
@@ -222,7 +222,7 @@ static gboolean on_timer(gpointer user)
     if (store_is_standalone(agent->store) || !has_spanning_network(config)) {
         io_close(&probes->socket);
         (void)json_object_clear(probes->uplinks);
-        alarms_clear_by_key(agent->alarms, UNPROBED_ALARM);
+        alarms_clear(agent->alarms, PROBLEM_UNPROBED, "vnets");
         end_round(probes);
         return G_SOURCE_CONTINUE;
     }

@@ -56,11 +56,6 @@ static void commit_volume_owner(const Agent *agent, const char *volume, const ch
                  NULL, NULL);
 }
 
-static char *alarm_key(const char *volume)
-{
-    return g_strconcat("volume/", volume, NULL);
-}
-
 /* ---- processing one storage's listing ---- */
 
 static void update_volume_full_alarm(const VolumeMonitor *survey, const char *name,
@@ -71,14 +66,13 @@ static void update_volume_full_alarm(const VolumeMonitor *survey, const char *na
     double percent =
         volume.size > 0 ? 100 * (double)volume.allocation / (double)volume.size : 0;
 
-    g_autofree char *key = alarm_key(name);
     if (guest && percent >= FULL_RAISE)
-        alarms_raise(survey->agent->alarms, EVENT_WARNING, key, guest->id,
+        alarms_raise(survey->agent->alarms, EVENT_WARNING, PROBLEM_VOLUME_FULL, name, guest->id,
                      "volume %s of %s is %.0f%% full: delete files in the container, or grow "
                      "it with 'gantry guest disk-resize'",
                      name, guest->summary->name, MIN(percent, 100));
     else if (percent < FULL_CLEAR)
-        alarms_clear_by_key(survey->agent->alarms, key);
+        alarms_clear(survey->agent->alarms, PROBLEM_VOLUME_FULL, name);
 }
 
 /* Returns TRUE if the volume is an orphan that had no owner record. The commit of the record
@@ -266,9 +260,8 @@ static gboolean on_volume_scan_timer(gpointer user)
         scan_guest_volumes(survey, item->data, catalog, due);
 
     JSON_MEMBERS (volume, unused, before) {
-        g_autofree char *key = alarm_key(volume);
         if (!json_object_get(survey->limited, volume))
-            alarms_clear_by_key(agent->alarms, key);
+            alarms_clear(agent->alarms, PROBLEM_VOLUME_FULL, volume);
     }
 
     JSON_MEMBERS (name, document, catalog) {

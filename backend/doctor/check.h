@@ -2,31 +2,17 @@
 #pragma once
 
 #include "backend/base/each.h"
+#include "backend/doctor/kinds.h"
 #include "backend/wire/message.h"
 
 typedef struct DoctorCheckup DoctorCheckup;
 
-/* In remedy, command, run_on and causes, {node} and {object} expand to the finding's values. */
 typedef struct {
-    const char *name; /* used in finding IDs and in stored accepted findings: never rename */
-    /* Set either `alarms` or `judge`. judge() performs the check, and is called when all the
-     * fact sources named in `needs` (space-separated) are available. */
+    ProblemType type; /* what it finds */
+    /* judge() is called when all the fact sources named in `needs` (space-separated) are
+     * available. */
     const char *needs;
     void (*judge)(DoctorCheckup *checkup);
-    /* The space-separated keys of the alarms that the check reports; a key that ends in / is a
-     * prefix. An alarm is reported by the first Check that matches it. */
-    const char *alarms;
-    enum {
-        ABOUT_NODE,        /* CHECK@NODE */
-        ABOUT_NODE_OBJECT, /* CHECK:OBJECT@NODE */
-        ABOUT_CLUSTER,     /* CHECK */
-        ABOUT_OBJECT,      /* CHECK:OBJECT */
-    } about;
-    const char *remedy, *command, *run_on;
-    const char *causes; /* space-separated */
-    /* What the console offers, as the words of remedy_new(). A whole word may be {node} or
-     * {object}. `command` is only for people and their shells. */
-    const char *const *call;
     /* judge() finds faults, so the agent runs it periodically. The other rows give advice, or
      * repeat an alarm, and run when somebody asks the doctor. */
     gboolean periodic;
@@ -36,13 +22,13 @@ struct DoctorCheckup {
     const json_t *facts;
     const char *node;
     gint64 now;
-    const Check *check; /* the current check */
+    const ProblemKind *kind; /* of the next finding */
+    gboolean gives_advice;   /* a warning of that kind is no fault */
     json_t *findings;
     gboolean periodic; /* run only the periodic checks */
 };
 
 #define CALL(...) ((const char *const[]){__VA_ARGS__, NULL})
-#define HERE      "{node}" /* for run_on */
 
 typedef enum { WARNING, ERROR } Severity;
 
@@ -78,6 +64,5 @@ void doctor_evaluate_alarms(DoctorCheckup *checkup);
 /* Adds the finding for an alarm of the inventory, and returns it borrowed. */
 json_t *doctor_add_alarm_finding(DoctorCheckup *checkup, const json_t *item);
 
-/* The tables of checks, each terminated by a row without a name. */
-extern const Check doctor_checks_alarms[], doctor_checks_cluster[], doctor_checks_guests[],
-    doctor_checks_machine[];
+/* The tables of checks, each terminated by PROBLEM_NONE. */
+extern const Check doctor_checks_cluster[], doctor_checks_guests[], doctor_checks_machine[];

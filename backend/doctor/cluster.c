@@ -139,30 +139,12 @@ static void check_alarm_recipients(DoctorCheckup *checkup)
 }
 
 const Check doctor_checks_cluster[] = {
-    {"versions", "cluster", check_agent_versions_match, .about = ABOUT_CLUSTER,
-     .remedy = "bring all nodes to one version", .causes = "protocol"},
-    {"two-nodes", "cluster", check_two_node_quorum, .about = ABOUT_CLUSTER,
-     .remedy = "add a third node, or a vote from any other machine with 'gantry cluster device "
-               "add HOST'",
-     .call = CALL("cluster.device_add"), .causes = "split-brain"},
-    {"one-link", "cluster", check_link_redundancy, .about = ABOUT_CLUSTER,
-     .remedy = "add a link on another network with 'gantry cluster link add NODE=ADDRESS ...'",
-     .call = CALL("cluster.link_add")},
-    {"watchdog", "ha", check_watchdog, .periodic = TRUE, .about = ABOUT_NODE,
-     .remedy = "load the kernel's software watchdog, and see that no other program holds the "
-               "devices of 'gantry ha watchdogs'",
-     .command = "modprobe softdog", .run_on = HERE},
-    {"maintenance", "ha", check_node_still_in_maintenance, .about = ABOUT_NODE,
-     .remedy = "end maintenance when the work is done", .command = "gantry node undrain {node}",
-     .call = CALL("node.undrain", "node", "{node}")},
-    {"ha-capacity", "ha losses", check_failover_capacity, .about = ABOUT_NODE,
-     .remedy = "free up capacity on the other nodes, or protect fewer guests",
-     .command = "gantry ha preview {node}", .call = CALL("ha.preview", "node", "{node}"),
-     .causes = "two-nodes quorum"},
-    {"firewall-unconfirmed", "firewall", check_unconfirmed_firewall_change,
-     .about = ABOUT_CLUSTER, .remedy = "confirm the change if all nodes are still reachable",
-     .command = "gantry firewall confirm", .call = CALL("firewall.confirm")},
-    {"no-recipient", "recipients", check_alarm_recipients, .about = ABOUT_CLUSTER,
-     .remedy = "add a mail address or a webhook with 'gantry notify add NAME ADDRESS'",
-     .call = CALL("notify.add")},
-    {NULL}};
+    {PROBLEM_VERSIONS, "cluster", check_agent_versions_match},
+    {PROBLEM_TWO_NODES, "cluster", check_two_node_quorum},
+    {PROBLEM_ONE_LINK, "cluster", check_link_redundancy},
+    {PROBLEM_WATCHDOG, "ha", check_watchdog, .periodic = TRUE},
+    {PROBLEM_MAINTENANCE, "ha", check_node_still_in_maintenance},
+    {PROBLEM_HA_CAPACITY, "ha losses", check_failover_capacity},
+    {PROBLEM_FIREWALL_UNCONFIRMED, "firewall", check_unconfirmed_firewall_change},
+    {PROBLEM_NO_RECIPIENT, "recipients", check_alarm_recipients},
+    {PROBLEM_NONE}};

@@ -9,12 +9,8 @@
 
 #define PLAIN G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "-_./"
 
-static const Check checks_own[] = {{"unchecked", .about = ABOUT_NODE_OBJECT,
-                                    .remedy = "fix that error, and run the doctor again"},
-                                   {NULL}};
-
 static const Check *const tables[] = {doctor_checks_machine, doctor_checks_cluster,
-                                      doctor_checks_guests, doctor_checks_alarms, checks_own};
+                                      doctor_checks_guests};
 
 json_t *doctor_get_collected_data(const DoctorCheckup *checkup, const char *source,
                                   const char *member)
@@ -115,12 +111,13 @@ void doctor_add_finding_causes(const DoctorCheckup *checkup, json_t *finding,
 json_t *doctor_add_finding(DoctorCheckup *checkup, Severity severity, const char *object,
                            const char *format, ...)
 {
-    static const char *const forms[] = {[ABOUT_NODE] = "@{node}",
+    static const char *const forms[] = {[ABOUT_SUBJECT] = ":{object}@{node}",
+                                        [ABOUT_NODE] = "@{node}",
                                         [ABOUT_NODE_OBJECT] = ":{object}@{node}",
                                         [ABOUT_CLUSTER] = "",
                                         [ABOUT_OBJECT] = ":{object}"};
-    const Check *check = checkup->check;
-    g_autofree char *form = g_strconcat(check->name, forms[check->about], NULL);
+    const ProblemKind *kind = checkup->kind;
+    g_autofree char *form = g_strconcat(kind->code, forms[kind->about], NULL);
     g_autoptr(json_t) id = expand_template(checkup, form, object, escape_as_id);
     json_t *finding = wire_array_find(checkup->findings, "id", json_string_value(id));
     if (finding &&
@@ -132,25 +129,22 @@ json_t *doctor_add_finding(DoctorCheckup *checkup, Severity severity, const char
     }
     g_autofree char *raw = TEXT_FROM_ARGUMENTS(format),
                     *text = sanitize_word_for_plain_text(raw);
-    gboolean is_here = check->about == ABOUT_NODE || check->about == ABOUT_NODE_OBJECT;
+    gboolean is_here = kind->about != ABOUT_CLUSTER && kind->about != ABOUT_OBJECT;
     json_object_update_new(
         finding,
-        json_pack("{s:O,s:s,s:s,s:s?,s:s,s:o,s:n,s:o,s:[]}", "id", id, "check", check->name,
+        json_pack("{s:O,s:s,s:s,s:s?,s:s,s:o,s:n,s:o,s:[]}", "id", id, "check", kind->code,
                   "severity", severity == ERROR ? "error" : "warning", "node",
                   is_here ? checkup->node : NULL, "text", text, "remedy",
-                  expand_template(checkup, check->remedy, object, doctor_quote_argument),
-                  "command",
-
-                  "run_on",
-                  expand_template(checkup, check->run_on, object, sanitize_word_for_plain_text),
+                  expand_template(checkup, kind->advice, object, doctor_quote_argument),
+                  "command", "run_on",
+                  expand_template(checkup, kind->run_on, object, sanitize_word_for_plain_text),
                   "causes"));
 
     wire_set_string(finding, "object", object ? object : checkup->node);
-    wire_set_boolean(finding, "advice",
-                     check->judge && !check->periodic && severity == WARNING);
-    doctor_set_remedy_command(checkup, finding, check->command, object);
-    doctor_set_remedy_call(checkup, finding, check->call, object);
-    doctor_add_finding_causes(checkup, finding, check->causes, object);
+    wire_set_boolean(finding, "advice", checkup->gives_advice && severity == WARNING);
+    doctor_set_remedy_command(checkup, finding, kind->command, object);
+    doctor_set_remedy_call(checkup, finding, kind->call, object);
+    doctor_add_finding_causes(checkup, finding, kind->causes, object);
     return finding;
 }
 
@@ -160,13 +154,15 @@ json_t *doctor_add_finding(DoctorCheckup *checkup, Severity severity, const char
 static void run_doctor_check_if_inputs_known(DoctorCheckup *checkup, const Check *check,
                                              json_t *skipped)
 {
+    const ProblemKind *kind = problem_kind_get(check->type);
     gboolean is_ready = TRUE;
     SPLIT_EACH (source, check->needs, " ") {
         is_ready = is_ready && doctor_get_collected_data(checkup, source, NULL);
-        json_array_append_new(json_object_get(skipped, source), json_string(check->name));
+        json_array_append_new(json_object_get(skipped, source), json_string(kind->code));
     }
 
-    checkup->check = check;
+    checkup->kind = kind;
+    checkup->gives_advice = !check->periodic;
     if (is_ready)
         check->judge(checkup);
 }
@@ -178,7 +174,7 @@ static void report_skipped_checks(DoctorCheckup *checkup, const char *source,
     JSON_EACH (name, names)
         text_append_item(list, ", ", "%s", json_string_value(name));
 
-    checkup->check = checks_own;
+    checkup->kind = problem_kind_get(PROBLEM_UNCHECKED);
     json_t *finding = doctor_add_finding(
         checkup, WARNING, source, "%s could not check %s: %s", checkup->node,
         list->len ? list->str : source,
@@ -206,8 +202,8 @@ static json_t *run_checks(const json_t *facts, gboolean periodic)
 
     doctor_evaluate_alarms(&checkup);
     for (size_t i = 0; i < G_N_ELEMENTS(tables); i++)
-        for (const Check *check = tables[i]; check->name; check++)
-            if (check->judge && (check->periodic || !periodic))
+        for (const Check *check = tables[i]; check->judge; check++)
+            if (check->periodic || !periodic)
                 run_doctor_check_if_inputs_known(&checkup, check, skipped);
 
     JSON_MEMBERS (source, names, skipped)
@@ -225,11 +221,42 @@ json_t *doctor_evaluate_periodic(const json_t *facts)
     return run_checks(facts, TRUE);
 }
 
+char *doctor_translate_name(const char *name)
+{
+    if (!g_str_has_prefix(name, "alarm:"))
+        return g_strdup(name);
+
+    const char *start = name + strlen("alarm:");
+    const char *node = start + strcspn(start, "@");
+    g_autofree char *key = g_strndup(start, (gsize)(node - start));
+    g_autofree char *subject = NULL;
+    const ProblemKind *kind = problem_kind_get(problem_parse_key(key, &subject));
+    if (!kind->was_alarm)
+        return g_strdup(name);
+
+    if (!subject)
+        return g_strconcat(kind->code, node, NULL);
+    return g_strconcat(kind->code, ":", subject, node, NULL);
+}
+
 gboolean doctor_finding_has_name(const json_t *finding, const char *name)
 {
+    if (!name)
+        return FALSE;
+
     const FindingItem item = finding_item(finding);
+    if (g_str_equal(name, "alarm") &&
+        problem_kind_get(problem_parse_code(item.check))->was_alarm)
+        return TRUE;
+    if (g_str_equal(name, item.check))
+        return TRUE;
+
     g_autofree char *on_any_node = g_strndup(item.id, strcspn(item.id, "@"));
-    return text_is_any(name, item.id, item.check, on_any_node);
+    if (text_is_any(name, item.id, on_any_node))
+        return TRUE;
+
+    g_autofree char *translated = doctor_translate_name(name);
+    return text_is_any(translated, item.id, on_any_node);
 }
 
 json_t *doctor_find_acceptance(const json_t *finding, const json_t *accepted)
@@ -249,9 +276,10 @@ json_t *doctor_find_acceptance(const json_t *finding, const json_t *accepted)
 json_t *doctor_list_check_names(void)
 {
     json_t *names = json_array();
-    for (size_t i = 0; i < G_N_ELEMENTS(tables); i++)
-        for (const Check *check = tables[i]; check->name; check++)
-            if (!wire_array_has(names, check->name))
-                json_array_append_new(names, json_string(check->name));
+    for (ProblemType type = PROBLEM_NONE; type < PROBLEM_TYPE_COUNT; type++) {
+        const char *code = problem_kind_get(type)->code;
+        if (type != PROBLEM_TASK && !wire_array_has(names, code))
+            wire_array_add(names, code);
+    }
     return names;
 }

@@ -27,7 +27,12 @@ json_t *doctor_evaluate(const json_t *facts);
  * earlier facts, so that what they showed does not count as mended. */
 json_t *doctor_evaluate_periodic(const json_t *facts);
 
-/* Whether name (may be NULL) is the finding's check, its id, or its id without the node. */
+/* Acceptances may be stored as alarm:KEY[@NODE] (see `was_alarm` in kinds.h). Returns the ID
+ * that such a name stands for, or a copy of any other name. */
+char *doctor_translate_name(const char *name);
+
+/* Whether name (may be NULL) is the finding's code, its id, or its id without the node, also in
+ * a stored form. */
 gboolean doctor_finding_has_name(const json_t *finding, const char *name);
 
 /* Returns the element of `accepted` (see doctor.accepted; may be NULL) that covers the finding,

@@ -19,7 +19,7 @@ static json_t *add_guest_finding(DoctorCheckup *checkup, Severity severity, Gues
     json_object_set_new(finding, "node", json_string(checkup->node));
     wire_set_string(finding, "object", id);
     doctor_set_remedy_command(checkup, finding, command, id);
-    doctor_set_remedy_call(checkup, finding, checkup->check->call, id);
+    doctor_set_remedy_call(checkup, finding, checkup->kind->call, id);
     return finding;
 }
 
@@ -178,21 +178,10 @@ static void check_address_conflicts(DoctorCheckup *checkup)
 }
 
 const Check doctor_checks_guests[] = {
-    {"same-address", "conflicts", check_address_conflicts, .periodic = TRUE,
-     .about = ABOUT_OBJECT, .remedy = "give one of them another address, or shut it down",
-     .call = CALL("guest.nic_set", "guest", "{object}", "node", "{node}")},
-    {"no-backup", "guests jobs", check_backup_coverage, .about = ABOUT_OBJECT,
-     .remedy = "add it to a job, or add a job",
-     .call = CALL("backup.job_add", "name", "nightly", "when", "02:30", "keep_daily", "7")},
-    {"old-backup", "guests jobs backups", check_backup_age, .about = ABOUT_OBJECT,
-     .remedy = "back it up now; 'gantry backup jobs' shows its job's last result",
-     .call = CALL("backup.run", "guest", "{object}", "node", "{node}")},
-    {"crashed", "guests", check_crashed_guests, .about = ABOUT_OBJECT,
-     .remedy = "start it again",
-     .call = CALL("guest.start", "guest", "{object}", "node", "{node}")},
-    {"privileged-nesting", "guests", check_privileged_nesting, .about = ABOUT_OBJECT,
-     .remedy = "turn nesting off, then shut the container down and start it again",
-     .call = CALL("guest.configure", "guest", "{object}", "nesting", "no", "node", "{node}")},
-    {"overcommitted", "node guests", check_memory_overcommit, .about = ABOUT_NODE,
-     .remedy = "migrate a VM, or reduce its memory with 'gantry guest set GUEST memory=SIZE'"},
-    {NULL}};
+    {PROBLEM_SAME_ADDRESS, "conflicts", check_address_conflicts, .periodic = TRUE},
+    {PROBLEM_NO_BACKUP, "guests jobs", check_backup_coverage},
+    {PROBLEM_OLD_BACKUP, "guests jobs backups", check_backup_age},
+    {PROBLEM_FOUND_CRASHED, "guests", check_crashed_guests},
+    {PROBLEM_PRIVILEGED_NESTING, "guests", check_privileged_nesting},
+    {PROBLEM_OVERCOMMITTED, "node guests", check_memory_overcommit},
+    {PROBLEM_NONE}};

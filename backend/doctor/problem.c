@@ -11,28 +11,6 @@
 
 #define LIVE_RESTORE_METHOD "backup.restore_resume"
 
-/* Causes beyond those of a check's row, which would remove rows from the doctor's output.
- * {object} is the last part of the alarm's key. */
-static const struct {
-    const char *alarms, *causes;
-    gboolean of_guest; /* {object} is the alarm's object instead */
-} more_causes[] = {
-    {.alarms = "cluster/node/ cluster/store cluster/link/", .causes = "quorum"},
-    {.alarms = "replica/ cluster/peer/", .causes = "node-down:{object} agent-down:{object}"},
-    {.alarms = "needs/network/ needs/down/", .causes = "bridge-port:{object}@{node}"},
-    {.alarms = "path/vxlan/", .causes = "path:link/{object}@{node}"},
-    {.alarms = "backup-stale/", .causes = "schedule:{object}@{node}"},
-    {.alarms = "needs/unknown/ unresponsive/", .causes = "libvirt@{node}"},
-    {.alarms = "backup-unaudited/", .causes = "alarm:backup-unread/{object}@{node}"},
-    {.alarms = "restarting/ failing/", .causes = "alarm:oom/{object}@{node}", .of_guest = TRUE},
-    {.alarms = "failing/",
-     .causes = "restarting:{object} alarm:unresponsive/{object}@{node} "
-               "alarm:thrashing/{object}@{node} alarm:fs-frozen/{object}@{node}",
-     .of_guest = TRUE},
-    {.alarms = "backup-unread/ backup-unaudited/ needs/read-only/ needs/storage/",
-     .causes = "storage-offline:{object}@{node}"},
-};
-
 gboolean problem_key_matches(const char *key, const char *patterns)
 {
     for (const char *at = patterns; *at; at += strspn(at, " ")) {
@@ -44,22 +22,27 @@ gboolean problem_key_matches(const char *key, const char *patterns)
     return FALSE;
 }
 
+/* subject: NUMBER, or NUMBER/NODE for the copy on that node. */
+static void add_causes_of_replica(const DoctorCheckup *checkup, json_t *problem,
+                                  const char *subject)
+{
+    g_autofree char *number = g_strndup(subject, strcspn(subject, "/"));
+    const char *slash = strchr(subject, '/');
+    if (slash)
+        doctor_add_finding_causes(checkup, problem, "node-down:{object} agent-down:{object}",
+                                  slash + 1);
+    doctor_add_finding_causes(checkup, problem, "replica-volumes:{object}@{node}", number);
+}
+
 static void add_causes(const DoctorCheckup *checkup, json_t *problem, const char *key)
 {
-    g_autofree char *subject = g_path_get_basename(key);
-    for (size_t i = 0; i < G_N_ELEMENTS(more_causes); i++)
-        if (problem_key_matches(key, more_causes[i].alarms))
-            doctor_add_finding_causes(checkup, problem, more_causes[i].causes,
-                                      more_causes[i].of_guest ? problem_item(problem).object
-                                                              : subject);
+    g_autofree char *subject = NULL;
+    const ProblemType type = problem_parse_key(key, &subject);
+    doctor_add_finding_causes(checkup, problem, problem_kind_get(type)->follows, subject);
 
-    if (problem_key_matches(key, "replica/")) { /* replica/NUMBER/NODE */
-        g_auto(GStrv) parts = g_strsplit(key, "/", 3);
-        doctor_add_finding_causes(checkup, problem, "alarm:replica-volumes/{object}@{node}",
-                                  parts[1]);
-    }
-
-    if (!problem_key_matches(key, "link/"))
+    if (type == PROBLEM_REPLICA)
+        add_causes_of_replica(checkup, problem, subject);
+    if (type != PROBLEM_CARRIER)
         return;
 
     /* A bridge loses its carrier with its port. */
@@ -76,10 +59,12 @@ static void set_shared_name(const DoctorCheckup *checkup, json_t *problem, const
     const StorageItem storage = storage_item(
         wire_array_find(doctor_get_collected_data(checkup, "storages", NULL), "id", subject));
 
-    const ProblemScope scope = problem_kind_find(key)->scope;
+    const ProblemType type = problem_parse_key(key, NULL);
+    const ProblemScope scope = problem_kind_get(type)->scope;
     if (scope == PROBLEM_OF_PAIR)
         wire_set_string(problem, "shared", check);
-    else if (problem_key_matches(key, "path/link/ path/vxlan/")) /* both end with the link */
+    else if (type == PROBLEM_LINK_PATH ||
+             type == PROBLEM_TUNNEL_PATH) /* both end with the link */
         wire_set_string_printf(problem, "shared", "path/%s", subject);
     else if (scope == PROBLEM_OF_CLUSTER || (scope == PROBLEM_OF_STORAGE && storage.shared))
         wire_set_string(problem, "shared", key);
@@ -153,7 +138,7 @@ json_t *problem_from_alarm(const json_t *facts, const json_t *alarm)
 
     add_causes(&checkup, problem, item.id);
     set_shared_name(&checkup, problem, item.id);
-    if (problem_key_matches(item.id, "space/"))
+    if (problem_parse_key(item.id, NULL) == PROBLEM_SPACE)
         name_storages(&checkup, problem, WIRE_OR(item, object, ""));
 
     problem_complete(problem);
@@ -185,9 +170,6 @@ static json_t *name_cause_of_failure(const char *wanted, const char *name)
 
 json_t *problem_from_task(const json_t *task, gint64 now)
 {
-    static const Check check = {PROBLEM_FAILED_TASK, .about = ABOUT_NODE_OBJECT,
-                                .remedy = "read its log",
-                                .command = "gantry task log {object}"};
     const TaskItem item = task_item(task);
     if (problem_task_has_alarm(task) || item.ended + PROBLEM_TASK_SECONDS < (double)now)
         return NULL;
@@ -198,8 +180,9 @@ json_t *problem_from_task(const json_t *task, gint64 now)
     const char *object = WIRE_OR(item, object, "");
 
     g_autoptr(json_t) findings = json_array();
-    DoctorCheckup checkup = {
-        .node = WIRE_OR(item, node, "?"), .check = &check, .findings = findings};
+    DoctorCheckup checkup = {.node = WIRE_OR(item, node, "?"),
+                             .kind = problem_kind_get(PROBLEM_TASK),
+                             .findings = findings};
     json_t *finding =
         doctor_add_finding(&checkup, WARNING, item.id, "Could not %s: %s", wanted, error);
     if (text_is_any(item.owner, "boot", "ha"))

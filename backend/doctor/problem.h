@@ -22,7 +22,7 @@ json_t *problem_from_task(const json_t *task, gint64 now);
 /* Whether an alarm, such as that of its schedule, stands for the failure of this TaskItem. */
 gboolean problem_task_has_alarm(const json_t *task);
 
-/* Adds the cause, details and remedy that a problem lacks, as one of an older agent does. */
+/* Adds the cause, details and remedy that a problem lacks. */
 void problem_complete(json_t *problem);
 
 /* Whether the key is among the space-separated patterns; one that ends in / is a prefix. */

@@ -71,7 +71,7 @@ def overview(console, berlin, paris):
         console.go("0", r"\[Clusters\]", "Possible loss", rf"east .* {paris.name} \d", rf"west .* {berlin.name} \d",
                    f"1 of 3 guests of {berlin.name} could start at {paris.name}")
     with proves("the missing bridge among the problems"):
-        console.go("Tab", r"\[Problems\]", f"west .* {berlin.name} +its guests could not start here")
+        console.go("Tab", r"\[Problems\]", f"west .* {berlin.name} +its guests cannot start here")
     with proves("and each guest's site"):
         find_guest(console, "db", f"db +east .* protected by {paris.name}")
     with proves("a site's page has each guest's owner and obstacle"):

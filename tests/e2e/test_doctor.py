@@ -59,6 +59,27 @@ def statuses(lab):
           silent.returncode == 4 and "node-down:" in silent.stdout and scratch in silent.stdout, silent)
 
 
+def stored_acceptance(lab):
+    """Release 0.5.0 stored alarm:KEY@NODE for this finding."""
+    rpc, name, stored = lab.rpc(), "migration-network@node1", "alarm:move-network@node1"
+
+    def accepted():
+        return [row["accepted"] for row in rpc.call("problem.list")["problems"] if row["id"] == name]
+    lab.run("gantry", "cluster", "settings", "move_network=198.51.100.0/24")
+    lib.becomes("an alarm has a code of its own", [False], accepted)
+    rpc.call("doctor.accept", finding=stored)
+    lib.becomes("its stored acceptance covers it", [True], accepted)
+    check("also in the doctor", name not in findings(lab))
+    check("also for a client that compares only IDs",
+          name in [row["finding"] for row in rpc.call("doctor.check")["accepted"]])
+    same("the stored form stays, for nodes with 0.5.0", [stored],
+         [row["finding"] for row in rpc.call("doctor.accepted")["accepted"] if "network" in row["finding"]])
+    lab.run("gantry", "doctor", "revoke", name)
+    lib.becomes("it is revoked by today's name", [False], accepted)
+    lab.run("gantry", "cluster", "settings", "move_network=")
+    lib.becomes("it ends with its cause", [], accepted)
+
+
 def log(lab, unit, priority, message):
     lab.run("logger", "--journald", input=f"MESSAGE={message}\nPRIORITY={priority}\nSYSLOG_IDENTIFIER=probe\n"
             f"OBJECT_SYSTEMD_UNIT={unit}.service\n")
@@ -145,6 +166,7 @@ def console(lab):
 
 def test(lab):
     faults(lab)
+    stored_acceptance(lab)
     statuses(lab)
     journal(lab)
     console(lab)

@@ -188,13 +188,13 @@ def scheduled_verify(lab):
 
     lab.sh("truncate -s 20 /srv/shared/cellar/backup/.chunks/*/*")
     rpc.call("schedule.run", name="weekly")
-    check("the damage is listed", lib.eventually(lambda: "alarm:backup-damaged/cellar@node2" in problems(rpc)))
+    check("the damage is listed", lib.eventually(lambda: "backup-damaged:cellar@node2" in problems(rpc)))
     lib.until(lambda: sent("weekly"), "the run is sent")
     stays("three nodes' runs and the damage are one line", [], lambda: [line for line in sent()
                                                                         if " over: " not in line][1:])
 
     lab.gantry("backup", "run", "kept", "--storage", "cellar")
-    lib.until(lambda: "alarm:backup-damaged/cellar@node2" not in problems(rpc), "a new backup ends the alarm")
+    lib.until(lambda: "backup-damaged:cellar@node2" not in problems(rpc), "a new backup ends the alarm")
     lab.gantry("schedule", "remove", "weekly")
     becomes("its end is sent once", ["error", "over"], lambda: sent("weekly"))
 

@@ -94,7 +94,8 @@ def faults(lab):
     same("each alarm has a method as its remedy",
          {"backup.restore", "guest.disk_resize", "guest.nic_set", "guest.devices", "guest.reconnect", "node.journal"},
          {(alarm.get("remedy_call") or {}).get("method") for alarm in raised.values()})
-    same("the doctor shows them all", len(expected), sum(name.startswith("alarm:needs/") for name in findings(lab)))
+    listed = {row["id"] for row in rpc.call("problem.list")["problems"] if row["key"].startswith("needs/")}
+    same("the doctor shows them all", len(expected), len(listed & set(findings(lab))))
 
     lab.sh('for path; do mv "${path%/*}/.${path##*/}" "$path"; done', *hidden)
     lab.sh("ip link add gone up type bridge")

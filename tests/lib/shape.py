@@ -118,6 +118,7 @@ PLAIN_SLEEPS = """
 RULES = [
     Rule("the agent's core, requests and tasks know no noun",
          r'#include "(?!agent/(agent\.h|(local|core|store|rpc|task)/)|backend/(base|wire|client|store)/|conf/|config\.h'
+         r'|backend/doctor/kinds\.h'  # alarms are raised by their kind
          r'|backend/storage/tree/tree\.h).*',  # for dir_tree_remove(), which knows subvolumes
          ("agent/local/", "agent/core/", "agent/store/", "agent/rpc/", "agent/task/")),
     Rule("a method's parameters are read as a struct (backend/wire/struct.h), not by a string",

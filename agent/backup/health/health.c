@@ -10,6 +10,7 @@
 #include "agent/storage/catalog.h"
 #include "backend/base/error.h"
 #include "backend/base/text.h"
+#include "backend/doctor/kinds.h"
 #include "backend/wire/params/results.h"
 #include "backend/wire/task.h"
 
@@ -98,7 +99,7 @@ static void check_storage(const Checkup *checkup, const char *storage, const jso
                          storage, guests, storage);
     }
 
-    g_autofree char *key = g_strconcat("backup-damaged/", storage, NULL);
+    g_autofree char *key = problem_format_key(PROBLEM_BACKUP_DAMAGED, storage);
     add_problem(checkup, key, storage, text->str, ids);
 }
 
@@ -121,7 +122,7 @@ static void check_losses(const Checkup *checkup, const char *storage,
     /* Another audit would fail, and that would be a second message. */
     const char *command = count == survey->lost ? "ls" : "verify --quick";
 
-    g_autofree char *key = g_strconcat("backup-damaged/", storage, NULL);
+    g_autofree char *key = problem_format_key(PROBLEM_BACKUP_DAMAGED, storage);
     g_autofree char *text = g_strdup_printf(
         "%" G_GINT64_FORMAT " of the backups on storage %s cannot be restored: %s; "
         "'gantry backup %s --storage %s' names them",
@@ -129,10 +130,10 @@ static void check_losses(const Checkup *checkup, const char *storage,
     add_problem(checkup, key, storage, text, NULL);
 }
 
-static void add_storage_problem(const Checkup *checkup, const char *code, const char *storage,
+static void add_storage_problem(const Checkup *checkup, ProblemType type, const char *storage,
                                 const char *text)
 {
-    g_autofree char *key = g_strconcat(code, storage, NULL);
+    g_autofree char *key = problem_format_key(type, storage);
     add_problem(checkup, key, storage, text, NULL);
 }
 
@@ -144,18 +145,18 @@ static void check_audit(const Checkup *checkup, const char *storage, const json_
     check_losses(checkup, storage, &survey, &audit);
 
     if (survey.hazard)
-        add_storage_problem(checkup, "backup-expiring/", storage, survey.hazard);
+        add_storage_problem(checkup, PROBLEM_BACKUP_EXPIRING, storage, survey.hazard);
 
     if (audit.hidden > 0) {
         g_autofree char *text = backup_health_describe_tampering(storage);
-        add_storage_problem(checkup, "backup-tampered/", storage, text);
+        add_storage_problem(checkup, PROBLEM_BACKUP_TAMPERED, storage, text);
     }
 
     if (audit.failures >= AUDIT_FAILURES_MAX) {
         g_autofree char *text = g_strdup_printf(
             "the backups on storage %s are not checked, as their audit keeps failing: %s",
             storage, WIRE_OR(audit, failure, "see its task"));
-        add_storage_problem(checkup, "backup-unaudited/", storage, text);
+        add_storage_problem(checkup, PROBLEM_BACKUP_UNAUDITED, storage, text);
     }
 }
 
@@ -185,7 +186,7 @@ static void check_writers(const Checkup *checkup, const char *storage, const jso
     if (!cluster)
         return;
 
-    g_autofree char *key = g_strconcat("backup-writers/", storage, NULL);
+    g_autofree char *key = problem_format_key(PROBLEM_BACKUP_WRITERS, storage);
     g_autofree char *guests = join_names(names);
     g_autofree char *advice = backup_foreign_format_advice(cluster);
     g_autofree char *text =
@@ -196,10 +197,10 @@ static void check_writers(const Checkup *checkup, const char *storage, const jso
 }
 
 static void keep_problems_of_unread_storages(const Checkup *checkup, const json_t *catalog,
-                                             const char *prefix)
+                                             ProblemType type)
 {
     JSON_MEMBERS (storage, document, catalog) {
-        g_autofree char *key = g_strconcat(prefix, storage, NULL);
+        g_autofree char *key = problem_format_key(type, storage);
         json_t *known = json_object_get(checkup->before, key);
         if (known && !json_object_get(checkup->surveys, storage))
             json_object_set(checkup->problems, key, known);
@@ -255,7 +256,7 @@ static void check_job(const Checkup *checkup, const BackupJobItem *job, const js
     if (!storage || !job->enabled || (job->node && !g_str_equal(job->node, agent->node)))
         return;
 
-    g_autofree char *key = g_strconcat("backup-stale/", job->name, NULL);
+    g_autofree char *key = problem_format_key(PROBLEM_BACKUP_STALE, job->name);
     g_autoptr(json_t) runs = read_visible_runs(agent, job->name, storage);
     if (!can_judge_runs(checkup, &params, storage, runs)) {
         (void)json_object_set(checkup->problems, key, json_object_get(checkup->before, key));
@@ -305,9 +306,9 @@ json_t *backup_health_find_problems(const Agent *agent, const json_t *surveys,
     JSON_MEMBERS (storage, document, catalog)
         check_audit(&checkup, storage, catalog);
 
-    keep_problems_of_unread_storages(&checkup, catalog, "backup-expiring/");
-    keep_problems_of_unread_storages(&checkup, catalog, "backup-damaged/");
-    keep_problems_of_unread_storages(&checkup, catalog, "backup-writers/");
+    keep_problems_of_unread_storages(&checkup, catalog, PROBLEM_BACKUP_EXPIRING);
+    keep_problems_of_unread_storages(&checkup, catalog, PROBLEM_BACKUP_DAMAGED);
+    keep_problems_of_unread_storages(&checkup, catalog, PROBLEM_BACKUP_WRITERS);
 
     g_autoptr(json_t) jobs = schedule_table_to_json(agent->schedules, JOB_METHOD);
     WIRE_EACH (backup_job_item, job, jobs)

@@ -16,7 +16,6 @@
 #include "backend/storage/drivers/backups_only.h"
 #include "backend/wire/params/backup.h"
 #include "backend/wire/params/results.h"
-#include "backend/wire/remedy.h"
 
 enum { TICK = 5, DIRECTORY_EVERY = 60, SERVER_EVERY = 600, PAUSE_MAX = 3600 }; /* seconds */
 /* Providers charge for listings. While a bucket has an alarm, somebody waits for its end. */
@@ -61,29 +60,25 @@ static void watched_storage_free(gpointer data)
 
 /* ---- alarms ---- */
 
-/* Returns NULL for the key's default. */
-static json_t *choose_remedy(const char *key, const char *storage)
+static void add_alarm(AlarmList *list, const char *key, BackupProblem found)
 {
-    if (g_str_has_prefix(key, "backup-tampered/"))
-        return REMEDY("backup.clean", "storage", storage);
-    if (g_str_has_prefix(key, "backup-expiring/") || g_str_has_prefix(key, "backup-unaudited/"))
-        return REMEDY("backup.verify", "storage", storage, "quick", "yes");
-    return NULL;
-}
-
-static void raise_alarm(const Agent *agent, const char *key, BackupProblem found)
-{
+    g_autofree char *subject = NULL;
+    const ProblemType type = problem_parse_key(key, &subject);
     const gboolean is_warning =
-        g_str_has_prefix(key, "backup-writers/") || g_str_has_prefix(key, "backup-unaudited/");
-    g_autoptr(json_t) remedy = choose_remedy(key, found.object);
-    const Problem problem = {.key = key,
+        type == PROBLEM_BACKUP_WRITERS || type == PROBLEM_BACKUP_UNAUDITED;
+    const Problem problem = {.type = type,
+                             .subject = subject,
                              .severity = is_warning ? EVENT_WARNING : EVENT_ERROR,
                              .object = found.object,
                              .text = found.text,
-                             .remedy = remedy,
                              .guests = found.guests};
-    alarms_raise_problem(agent->alarms, &problem);
-    if (!g_str_has_prefix(key, "backup-damaged/"))
+    alarm_list_add_problem(list, &problem);
+}
+
+static void hold_damage_that_schedule_reports(const Agent *agent, const char *key,
+                                              BackupProblem found)
+{
+    if (problem_parse_key(key, NULL) != PROBLEM_BACKUP_DAMAGED)
         return;
 
     const gint64 noticed = alarms_get_news_time(agent->alarms, key);
@@ -108,11 +103,13 @@ static void update_alarms(BackupMonitor *monitor)
     backup_days_publish(monitor->agent, monitor->surveys, is_complete);
     backup_health_settle_failed_jobs(monitor->agent, monitor->surveys);
 
+    AlarmList *list = alarm_list_new();
     JSON_MEMBERS (key, found, monitor->problems)
-        raise_alarm(monitor->agent, key, backup_problem(found));
-    JSON_MEMBERS (key, found, before)
-        if (!json_object_get(monitor->problems, key))
-            alarms_clear_by_key(alarms, key);
+        add_alarm(list, key, backup_problem(found));
+    alarms_replace(alarms, monitor, list);
+
+    JSON_MEMBERS (key, found, monitor->problems)
+        hold_damage_that_schedule_reports(monitor->agent, key, backup_problem(found));
 }
 
 /* What was sent before the agent's start stands until its storage has been read. */
@@ -140,18 +137,17 @@ static void recall_problems(BackupMonitor *monitor)
 static void count_failure(WatchedStorage *storage, const GError *error)
 {
     const Agent *agent = storage->monitor->agent;
-    g_autofree char *key = g_strconcat("backup-unread/", storage->name, NULL);
     storage->failures = error ? storage->failures + 1 : 0;
 
     if (!error)
-        alarms_clear_by_key(agent->alarms, key);
+        alarms_clear(agent->alarms, PROBLEM_BACKUP_UNREAD, storage->name);
     else if (wire_error_reason(error) == WIRE_REASON_BACKUPS_GONE)
-        alarms_raise(agent->alarms, EVENT_ERROR, key, storage->name, "%s: %s", agent->node,
-                     error->message);
+        alarms_raise(agent->alarms, EVENT_ERROR, PROBLEM_BACKUP_UNREAD, storage->name,
+                     storage->name, "%s: %s", agent->node, error->message);
     else if (storage->failures >= FAILURES_MAX)
-        alarms_raise(agent->alarms, EVENT_WARNING, key, storage->name,
-                     "%s cannot check the backups on storage %s: %s", agent->node,
-                     storage->name, error->message);
+        alarms_raise(agent->alarms, EVENT_WARNING, PROBLEM_BACKUP_UNREAD, storage->name,
+                     storage->name, "%s cannot check the backups on storage %s: %s",
+                     agent->node, storage->name, error->message);
 }
 
 /* ---- when to list ---- */

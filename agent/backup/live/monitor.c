@@ -58,11 +58,6 @@ static gboolean has_found_damage(const TaskInfo *task)
 
 /* ---- the alarm ---- */
 
-static char *format_alarm_key(const char *id)
-{
-    return g_strdup_printf("guest/%s/restore", id);
-}
-
 static const char *advise(const TaskInfo *task)
 {
     if (has_found_damage(task))
@@ -76,7 +71,6 @@ static const char *advise(const TaskInfo *task)
 static void update_alarm(const Watched *watched, const Guest *guest, const TaskInfo *task,
                          const json_t *record)
 {
-    g_autofree char *key = format_alarm_key(guest->id);
     if (!task || task->state == TASK_DONE)
         return;
 
@@ -86,7 +80,8 @@ static void update_alarm(const Watched *watched, const Guest *guest, const TaskI
     /* A lost backup pauses the VM too, but then the task soon fails and says why. */
     if (watched->ticks_paused > PAUSED_TICKS_MAX && !task_info_has_ended(task) &&
         task->progress >= 0) {
-        alarms_raise(monitor.agent->alarms, EVENT_ERROR, key, guest->id,
+        alarms_raise(monitor.agent->alarms, EVENT_ERROR, PROBLEM_LIVE_RESTORE, guest->id,
+                     guest->id,
                      "%s is paused during its live restore. If that lasts, the storage is "
                      "full: free some space, then resume it",
                      guest->summary->name);
@@ -95,8 +90,10 @@ static void update_alarm(const Watched *watched, const Guest *guest, const TaskI
 
     /* A new attempt ends the error only when it has got to the data. */
     if (!task_info_has_ended(task)) {
-        if (task->progress >= 0 || !alarms_get_news_time(monitor.agent->alarms, key))
-            alarms_raise(monitor.agent->alarms, EVENT_WARNING, key, guest->id,
+        if (task->progress >= 0 ||
+            !alarms_is_raised(monitor.agent->alarms, PROBLEM_LIVE_RESTORE, guest->id))
+            alarms_raise(monitor.agent->alarms, EVENT_WARNING, PROBLEM_LIVE_RESTORE, guest->id,
+                         guest->id,
                          "%s is being restored live: until that ends, it needs its backup, and "
                          "can't be changed, backed up or migrated%s",
                          guest->summary->name, addition);
@@ -110,7 +107,8 @@ static void update_alarm(const Watched *watched, const Guest *guest, const TaskI
                         "its writes: %s. %s%s",
                         guest->summary->name, task->error ? task->error : "its task has ended",
                         advise(task), addition);
-    const Problem problem = {.key = key,
+    const Problem problem = {.type = PROBLEM_LIVE_RESTORE,
+                             .subject = guest->id,
                              .severity = EVENT_ERROR,
                              .object = guest->id,
                              .text = text,
@@ -208,8 +206,7 @@ static void forget_ended_restores(void)
             continue;
         }
 
-        g_autofree char *key = format_alarm_key(watched->id);
-        alarms_clear_by_key(monitor.agent->alarms, key);
+        alarms_clear(monitor.agent->alarms, PROBLEM_LIVE_RESTORE, watched->id);
         HASH_REMOVE(watched);
     }
 }

@@ -1,7 +1,6 @@
 #include "agent/guest/health/alarms.h"
 
 #include "agent/core/alarms.h"
-#include "agent/core/inventory.h"
 #include "agent/guest/health/checks.h"
 #include "agent/guest/rules/obstacle.h"
 #include "backend/base/text.h"
@@ -45,12 +44,13 @@ static const Effect *find_effect(const char *code)
 
 static gboolean has_other_alarm(const Agent *agent, const Guest *guest, GuestObstacle obstacle)
 {
-    g_autofree char *key = NULL;
     if (g_str_equal(obstacle.code, OBSTACLE_NETWORK))
-        key = g_strconcat("vnet/network/", obstacle.subject, NULL);
-    else if (g_str_equal(obstacle.code, OBSTACLE_DISK))
-        key = g_strdup_printf("replica-volumes/%d", guest->number);
-    return key && inventory_find(agent->inventory, OBJECT_ALARM, key);
+        return alarms_is_raised(agent->alarms, PROBLEM_VNET, obstacle.subject);
+    if (!g_str_equal(obstacle.code, OBSTACLE_DISK))
+        return FALSE;
+
+    g_autofree char *number = g_strdup_printf("%d", guest->number);
+    return alarms_is_raised(agent->alarms, PROBLEM_REPLICA_VOLUMES, number);
 }
 
 /* The checks avoid a storage that has not been measured yet, as if it had failed. */
@@ -59,10 +59,8 @@ static gboolean is_premature(const Agent *agent, GuestObstacle obstacle)
     if (!g_str_equal(obstacle.code, OBSTACLE_STORAGE))
         return FALSE;
 
-    g_autofree char *failed = g_strconcat("storage/", obstacle.subject, NULL);
-    g_autofree char *silent = g_strconcat("silent/", obstacle.subject, NULL);
-    return !inventory_find(agent->inventory, OBJECT_ALARM, failed) &&
-           !inventory_find(agent->inventory, OBJECT_ALARM, silent);
+    return !alarms_is_raised(agent->alarms, PROBLEM_STORAGE_FAILED, obstacle.subject) &&
+           !alarms_is_raised(agent->alarms, PROBLEM_STORAGE_SILENT, obstacle.subject);
 }
 
 void guest_health_collect_causes(const Agent *agent, const Guest *guest, gboolean ran,
@@ -88,7 +86,7 @@ void guest_health_collect_causes(const Agent *agent, const Guest *guest, gboolea
     }
 }
 
-static void raise_alarm(const Agent *agent, const char *key, Cause cause)
+static void add_alarm(const Agent *agent, AlarmList *list, const char *key, Cause cause)
 {
     const GuestObstacle obstacle = guest_obstacle(cause.obstacle);
     const Effect *effect = find_effect(obstacle.code);
@@ -113,7 +111,10 @@ static void raise_alarm(const Agent *agent, const char *key, Cause cause)
         g_string_append_printf(text, "; %s", obstacle.remedy);
 
     const gboolean is_error = cause.is_urgent && !effect->is_warning;
-    const Problem problem = {.key = key,
+    g_autofree char *subject = NULL;
+    const ProblemType type = problem_parse_key(key, &subject);
+    const Problem problem = {.type = type,
+                             .subject = subject,
                              .severity = is_error ? EVENT_ERROR : EVENT_WARNING,
                              .object = object,
                              .text = text->str,
@@ -121,15 +122,13 @@ static void raise_alarm(const Agent *agent, const char *key, Cause cause)
                              .details = obstacle.text,
                              .affects = ids,
                              .guests = effect->is_own ? ids : NULL};
-    alarms_raise_problem(agent->alarms, &problem);
+    alarm_list_add_problem(list, &problem);
 }
 
-void guest_health_update_alarms(const Agent *agent, const json_t *before, const json_t *causes)
+void guest_health_update_alarms(const Agent *agent, gconstpointer owner, const json_t *causes)
 {
-    JSON_MEMBERS (key, cause, before)
-        if (!json_object_get(causes, key))
-            alarms_clear_by_key(agent->alarms, key);
-
+    AlarmList *list = alarm_list_new();
     JSON_MEMBERS (key, cause, causes)
-        raise_alarm(agent, key, cause_of(cause));
+        add_alarm(agent, list, key, cause_of(cause));
+    alarms_replace(agent->alarms, owner, list);
 }

@@ -11,5 +11,5 @@
  * ran: the guest was running when they were found. */
 void guest_health_collect_causes(const Agent *agent, const Guest *guest, gboolean ran,
                                  json_t *obstacles, json_t *causes);
-/* Raises the alarms of `causes`, and clears those that only `before` (may be NULL) has. */
-void guest_health_update_alarms(const Agent *agent, const json_t *before, const json_t *causes);
+/* Replaces the owner's alarms by those of `causes`. */
+void guest_health_update_alarms(const Agent *agent, gconstpointer owner, const json_t *causes);

@@ -11,8 +11,6 @@
 #include "backend/wire/message.h"
 #include "backend/wire/remedy.h"
 
-#define KEY "left-off"
-
 enum { GUESTS_NAMED = 5, SETTLE_SECONDS = 20 };
 
 static gboolean is_meant_to_run_here(const Agent *agent, const Guest *guest)
@@ -73,7 +71,8 @@ static void raise_alarm(const Agent *agent, json_t *ids)
     if (count > 1)
         json_object_set(json_object_get(remedy, "params"), "guest", ids);
 
-    const Problem problem = {.key = KEY,
+    const Problem problem = {.type = PROBLEM_LEFT_OFF,
+                             .subject = NULL,
                              .severity = EVENT_WARNING,
                              .object = count == 1 ? first : agent->node,
                              .text = text->str,
@@ -106,7 +105,7 @@ void guest_left_off_update(const Agent *agent, GuestsLeftOff *state, GPtrArray *
     if (json_array_size(ids))
         raise_alarm(agent, ids);
     else
-        alarms_clear_by_key(agent->alarms, KEY);
+        alarms_clear(agent->alarms, PROBLEM_LEFT_OFF, NULL);
 }
 
 void guest_left_off_on_stop_ended(Agent *agent, const TaskInfo *info)

@@ -48,7 +48,6 @@ struct GuestHealthMonitor {
     Agent *agent;
     guint timer, ticks;
     GHashTable *guests; /* ID -> Health */
-    json_t *causes;     /* of the raised alarms, or NULL */
 
     /* The current pass; `cache` is NULL between passes. */
     GQueue waiting; /* of IDs */
@@ -234,7 +233,7 @@ static void record_failure(Health *health, const char *reason)
 static void publish_results(GuestHealthMonitor *monitor)
 {
     const Agent *agent = monitor->agent;
-    json_t *causes = json_object();
+    g_autoptr(json_t) causes = json_object();
     HASH_EACH (const Health, health, monitor->guests) {
         const Guest *guest = guest_table_find(agent->guests, HASH_KEY(health));
         if (guest)
@@ -244,8 +243,7 @@ static void publish_results(GuestHealthMonitor *monitor)
             HASH_REMOVE(health);
     }
 
-    guest_health_update_alarms(agent, monitor->causes, causes);
-    wire_json_unref_and_set(&monitor->causes, causes);
+    guest_health_update_alarms(agent, monitor, causes);
 }
 
 /* ---- mending ---- */
@@ -418,7 +416,6 @@ void guest_health_monitor_free(GuestHealthMonitor *monitor)
     g_source_remove(monitor->timer);
     g_queue_clear_full(&monitor->waiting, g_free);
     g_hash_table_unref(monitor->guests);
-    json_decref(monitor->causes);
     json_decref(monitor->catalog);
     json_decref(monitor->mappings);
     json_decref(monitor->cache);

@@ -72,46 +72,37 @@ static json_t *describe_thrashing(const Agent *agent, const VitalsReport *report
 }
 
 typedef struct {
-    const char *code;
+    ProblemType type;
     gboolean (*holds)(const Vitals *vitals, gint64 now);
     json_t *(*describe)(const Agent *agent, const VitalsReport *report, GString *text);
     gboolean is_event; /* it has happened whatever a task does, and is logged each time */
-    const char *cause; /* NULL: that of backend/doctor/kinds.c */
 } Trouble;
 
 static const Trouble troubles[] = {
-    {"unresponsive", vitals_is_silent, describe_silence},
-    {"failing", vitals_is_failing, describe_failure},
-    {"frozen", vitals_is_frozen, describe_freeze},
-    {"oom", vitals_lacks_memory, describe_kills, .is_event = TRUE},
-    {"fs-frozen", vitals_has_frozen_files, describe_frozen_files,
-     .cause = "file systems are frozen"},
-    {"thrashing", vitals_is_thrashing, describe_thrashing, .cause = "short of memory"},
+    {PROBLEM_UNRESPONSIVE, vitals_is_silent, describe_silence},
+    {PROBLEM_FAILING, vitals_is_failing, describe_failure},
+    {PROBLEM_FROZEN, vitals_is_frozen, describe_freeze},
+    {PROBLEM_OOM, vitals_lacks_memory, describe_kills, .is_event = TRUE},
+    {PROBLEM_FS_FROZEN, vitals_has_frozen_files, describe_frozen_files},
+    {PROBLEM_THRASHING, vitals_is_thrashing, describe_thrashing},
 };
 
 static void raise_trouble(const Agent *agent, const VitalsReport *report,
                           const Trouble *trouble)
 {
     const Guest *guest = report->guest;
-    g_autofree char *key = g_strconcat(trouble->code, "/", guest->id, NULL);
     g_autoptr(GString) text = g_string_new(NULL);
     g_string_printf(text, "%s %s ", guest->id, guest->summary->name);
     g_autoptr(json_t) remedy = trouble->describe(agent, report, text);
 
-    const Problem problem = {.key = key,
+    const Problem problem = {.type = trouble->type,
+                             .subject = guest->id,
                              .severity = EVENT_WARNING,
                              .object = guest->id,
                              .text = text->str,
                              .remedy = remedy,
-                             .cause = trouble->cause,
                              .logged_elsewhere = trouble->is_event};
     alarms_raise_problem(agent->alarms, &problem);
-}
-
-static void clear_trouble(const Agent *agent, const char *id, const Trouble *trouble)
-{
-    g_autofree char *key = g_strconcat(trouble->code, "/", id, NULL);
-    alarms_clear_by_key(agent->alarms, key);
 }
 
 guint vitals_alarms_update(const Agent *agent, const VitalsReport *report, guint raised)
@@ -125,7 +116,7 @@ guint vitals_alarms_update(const Agent *agent, const VitalsReport *report, guint
             raise_trouble(agent, report, trouble);
             raised |= bit;
         } else if (!holds && (raised & bit)) {
-            clear_trouble(agent, report->guest->id, trouble);
+            alarms_clear(agent->alarms, trouble->type, report->guest->id);
             raised &= ~bit;
         }
     }
@@ -135,5 +126,5 @@ guint vitals_alarms_update(const Agent *agent, const VitalsReport *report, guint
 void vitals_alarms_clear(const Agent *agent, const char *id)
 {
     for (guint i = 0; i < G_N_ELEMENTS(troubles); i++)
-        clear_trouble(agent, id, &troubles[i]);
+        alarms_clear(agent->alarms, troubles[i].type, id);
 }

@@ -47,11 +47,9 @@ static void create_empty_marker_file(const char *path)
 static void clear_alarms(const Agent *agent, const Guest *guest)
 {
     g_autofree char *marker = path_of_pid1_exit_marker(agent, guest);
-    g_autofree char *crashed = g_strconcat("crashed/", guest->id, NULL);
-    g_autofree char *ended = g_strconcat("ended/", guest->id, NULL);
     (void)unlink(marker);
-    alarms_clear_by_key(agent->alarms, crashed);
-    alarms_clear_by_key(agent->alarms, ended);
+    alarms_clear(agent->alarms, PROBLEM_CRASHED, guest->id);
+    alarms_clear(agent->alarms, PROBLEM_ENDED, guest->id);
 }
 
 static void clear_interruption_marker(const Agent *agent, Guest *guest)
@@ -66,15 +64,15 @@ static void clear_interruption_marker(const Agent *agent, Guest *guest)
 /* failure: NULL clears the alarm. */
 static void set_restart_alarm(const Agent *agent, const Guest *guest, const char *failure)
 {
-    g_autofree char *key = g_strconcat("restarting/", guest->id, NULL);
     if (!failure) {
-        alarms_clear_by_key(agent->alarms, key);
+        alarms_clear(agent->alarms, PROBLEM_RESTARTING, guest->id);
         return;
     }
 
     g_autofree char *text =
         g_strdup_printf("%s is being restarted: %s", guest->summary->name, failure);
-    alarms_raise_problem(agent->alarms, &(Problem){.key = key,
+    alarms_raise_problem(agent->alarms, &(Problem){.type = PROBLEM_RESTARTING,
+                                                   .subject = guest->id,
                                                    .severity = EVENT_WARNING,
                                                    .object = guest->id,
                                                    .text = text,
@@ -206,7 +204,6 @@ void guest_detect_crash(const GuestTable *table, Guest *guest, gboolean was_acti
         clear_alarms(agent, guest);
         return;
     }
-    g_autofree char *key = g_strconcat(crashed ? "crashed/" : "ended/", guest->id, NULL);
     g_autofree char *text =
         g_strdup_printf("%s %s, and is still down%s%s", guest->summary->name,
                         crashed ? "crashed" : "stopped unexpectedly", failure ? ": " : "",
@@ -214,7 +211,8 @@ void guest_detect_crash(const GuestTable *table, Guest *guest, gboolean was_acti
 
     /* Log no separate event for a crash, which already has an error event. */
     alarms_raise_problem(agent->alarms,
-                         &(Problem){.key = key,
+                         &(Problem){.type = crashed ? PROBLEM_CRASHED : PROBLEM_ENDED,
+                                    .subject = guest->id,
                                     .severity = crashed ? EVENT_ERROR : EVENT_WARNING,
                                     .object = guest->id,
                                     .text = text,

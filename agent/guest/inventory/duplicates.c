@@ -91,7 +91,8 @@ static gboolean was_taken_from(const GuestTable *table, const Guest *guest, cons
 }
 
 /* Returns FALSE if the guest needs no alarm. */
-static gboolean raise_alarm(const GuestDuplicates *copies, const Guest *guest, const char *key)
+static gboolean raise_alarm(const GuestDuplicates *copies, const Guest *guest,
+                            const char *native)
 {
     const GuestTable *table = copies->table;
     AlarmTable *alarms = table->agent->alarms;
@@ -101,7 +102,8 @@ static gboolean raise_alarm(const GuestDuplicates *copies, const Guest *guest, c
 
     const char *conflict = guest_rivals_get_conflict(table, guest);
     if (conflict) {
-        alarms_raise(alarms, EVENT_ERROR, key, guest->id, "%s", conflict);
+        alarms_raise(alarms, EVENT_ERROR, PROBLEM_GUEST_COPY, native, guest->id, "%s",
+                     conflict);
         return TRUE;
     }
     if (guest_originals_will_remove(table, guest))
@@ -109,14 +111,15 @@ static gboolean raise_alarm(const GuestDuplicates *copies, const Guest *guest, c
 
     g_autoptr(GError) hold = NULL;
     if (!guest_originals_check_not_held(table, guest, &hold)) {
-        alarms_raise(alarms, EVENT_WARNING, key, guest->id, "%s", hold->message);
+        alarms_raise(alarms, EVENT_WARNING, PROBLEM_GUEST_COPY, native, guest->id, "%s",
+                     hold->message);
         return TRUE;
     }
     if (!found || was_taken_from(table, guest, other.node))
         return FALSE;
 
     if (is_gone_elsewhere(table, other)) {
-        alarms_raise(alarms, EVENT_WARNING, key, guest->id,
+        alarms_raise(alarms, EVENT_WARNING, PROBLEM_GUEST_COPY, native, guest->id,
                      "%s is %s here on %s, and missing on %s as %s, as after 'virsh migrate'. "
                      "Its tags, pool and firewall did not follow: set them again, then run "
                      "'gantry guest delete %s', which keeps the disks",
@@ -124,7 +127,7 @@ static gboolean raise_alarm(const GuestDuplicates *copies, const Guest *guest, c
         return TRUE;
     }
 
-    alarms_raise(alarms, EVENT_WARNING, key, guest->id,
+    alarms_raise(alarms, EVENT_WARNING, PROBLEM_GUEST_COPY, native, guest->id,
                  "%s is defined twice, here on %s as %s and on %s as %s: delete the one "
                  "that is not needed, but keep the disks that both use",
                  name, own, guest->id, other.node, other.id);
@@ -134,13 +137,12 @@ static gboolean raise_alarm(const GuestDuplicates *copies, const Guest *guest, c
 static void update_duplicate_guest_alarm(GuestDuplicates *copies, const char *native)
 {
     Guest *guest = guest_table_find_by_uuid_or_path(copies->table, native);
-    g_autofree char *key = g_strdup_printf("guest/copy/%s", native);
     const gboolean had_alarm = g_hash_table_contains(copies->alarms, native);
 
-    if (guest && raise_alarm(copies, guest, key))
+    if (guest && raise_alarm(copies, guest, native))
         g_hash_table_add(copies->alarms, g_strdup(native));
     else if (g_hash_table_remove(copies->alarms, native))
-        alarms_clear_by_key(copies->table->agent->alarms, key);
+        alarms_clear(copies->table->agent->alarms, PROBLEM_GUEST_COPY, native);
 
     /* An original is shown with its successor, and not as interrupted. */
     const gboolean has_alarm = g_hash_table_contains(copies->alarms, native);

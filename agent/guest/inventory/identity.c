@@ -11,8 +11,6 @@
 #include "backend/wire/params/guest.h"
 #include "backend/wire/remedy.h"
 
-#define ALARM "guest/identity/"
-
 enum { FLUSH_SECONDS = 20 };
 
 static const GuestClaim *find_claim(const GuestTable *table, const char *native)
@@ -45,7 +43,7 @@ json_t *guest_identity_list_doubted(const GuestTable *table)
 gboolean guest_identity_has_alarm(const json_t *answer, const char *id)
 {
     JSON_EACH (alarm, json_object_get(answer, "alarms")) {
-        if (!g_str_has_prefix(wire_get_string(alarm, "id", ""), ALARM))
+        if (problem_parse_key(wire_get_string(alarm, "id", ""), NULL) != PROBLEM_GUEST_IDENTITY)
             continue;
         if (g_str_equal(wire_get_string(alarm, "object", ""), id))
             return TRUE;
@@ -88,13 +86,11 @@ gboolean guest_identity_has_replaced(const GuestTable *table, const Guest *guest
 
 void guest_identity_clear_alarm(const GuestTable *table, const Guest *guest)
 {
-    g_autofree char *key = g_strconcat(ALARM, guest->summary->native, NULL);
-    alarms_clear_by_key(table->agent->alarms, key);
+    alarms_clear(table->agent->alarms, PROBLEM_GUEST_IDENTITY, guest->summary->native);
 }
 
 static void raise_doubt_alarm(const GuestTable *table, const Guest *guest)
 {
-    g_autofree char *key = g_strconcat(ALARM, guest->summary->native, NULL);
     g_autoptr(json_t) remedy =
         REMEDY("guest.identify", "guest", guest->id, "node", table->agent->node);
     g_autofree char *text = g_strdup_printf(
@@ -104,7 +100,8 @@ static void raise_doubt_alarm(const GuestTable *table, const Guest *guest)
         "'gantry guest identify %s same' or 'gantry guest identify %s new'",
         guest->summary->name, guest->id, guest->id, guest->id);
 
-    alarms_raise_problem(table->agent->alarms, &(Problem){.key = key,
+    alarms_raise_problem(table->agent->alarms, &(Problem){.type = PROBLEM_GUEST_IDENTITY,
+                                                          .subject = guest->summary->native,
                                                           .severity = EVENT_WARNING,
                                                           .object = guest->id,
                                                           .text = text,

@@ -9,7 +9,6 @@
 #include "backend/wire/message.h"
 
 #define FOLDER GUESTS_MISSING_FOLDER "/"
-#define ALARM  "guest/missing"
 
 enum { SCAN_SECONDS = 5 };
 
@@ -121,12 +120,12 @@ static void update_alarm(const Agent *agent, const json_t *ids)
 
     if (names->len)
         alarms_raise(
-            agent->alarms, EVENT_ERROR, ALARM, agent->node,
+            agent->alarms, EVENT_ERROR, PROBLEM_GUESTS_MISSING, NULL, agent->node,
             "guests are missing on %s: %s. To recover one, run 'gantry guest take GUEST "
             "--confirm %s' on a node that has the disks or a replica, or delete the guest",
             agent->node, names->str, agent->node);
     else
-        alarms_clear_by_key(agent->alarms, ALARM);
+        alarms_clear(agent->alarms, PROBLEM_GUESTS_MISSING, NULL);
 }
 
 static gboolean on_timer(gpointer user)

@@ -132,12 +132,12 @@ static void log_state_change(GuestTable *table, const Guest *guest, const GuestS
 static void update_disk_alarm(const GuestTable *table, const Guest *guest)
 {
     const GuestSummary *now = guest->summary;
-    g_autofree char *key = g_strdup_printf("guest/%s/disk", guest->id);
 
     if (now->state != GUEST_STATE_PAUSED || now->cause != GUEST_CAUSE_DISK_ERROR)
-        alarms_clear_by_key(table->agent->alarms, key);
+        alarms_clear(table->agent->alarms, PROBLEM_DISK_ERROR, guest->id);
     else if (!live_record_exists(now->native)) /* a live restore has its own alarm */
-        alarms_raise(table->agent->alarms, EVENT_ERROR, key, guest->id,
+        alarms_raise(table->agent->alarms, EVENT_ERROR, PROBLEM_DISK_ERROR, guest->id,
+                     guest->id,
                      "%s is paused: it could not write to its disk, usually because the "
                      "storage is full; free some space, then resume it",
                      now->name);
@@ -191,8 +191,7 @@ void guest_table_unlist(GuestTable *table, const char *native)
                   guest->summary->name);
     g_hash_table_add(table->departed, g_strdup(guest->id));
 
-    g_autofree char *alarm = g_strdup_printf("guest/%s/disk", guest->id);
-    alarms_clear_by_key(table->agent->alarms, alarm);
+    alarms_clear(table->agent->alarms, PROBLEM_DISK_ERROR, guest->id);
     guest_clear_crash_alarms(table, guest);
     guest_identity_clear_alarm(table, guest);
     g_ptr_array_set_size(guest_table_get_driver(table, guest->summary->kind)->measured, 0);
@@ -433,18 +432,19 @@ static void update_hypervisor_health_alarm(const GuestTable *table,
                                            const GuestTableDriver *driver,
                                            GuestDriverHealth health, const char *reason)
 {
-    g_autofree char *key = g_strdup_printf("driver/%s", driver->driver->name);
     if (health == GUEST_DRIVER_OK)
-        alarms_clear_by_key(table->agent->alarms, key);
+        alarms_clear(table->agent->alarms, PROBLEM_DRIVER, driver->driver->name);
     else if (health == GUEST_DRIVER_STALE || driver->health == GUEST_DRIVER_OK)
-        alarms_raise(table->agent->alarms, EVENT_ERROR, key, driver->driver->name,
+        alarms_raise(table->agent->alarms, EVENT_ERROR, PROBLEM_DRIVER, driver->driver->name,
+                     driver->driver->name,
                      "the %s of %s are shown in their last known state: %s",
                      driver->driver->label, table->agent->node,
                      reason ? reason : "their driver does not answer");
     else if (!driver->known && guest_table_lacks_stored_guest(table, driver->driver))
-        alarms_raise(table->agent->alarms, EVENT_ERROR, key, driver->driver->name,
-                     "the %s of %s cannot be read: %s", driver->driver->label,
-                     table->agent->node, reason ? reason : "their driver does not answer");
+        alarms_raise(table->agent->alarms, EVENT_ERROR, PROBLEM_DRIVER, driver->driver->name,
+                     driver->driver->name, "the %s of %s cannot be read: %s",
+                     driver->driver->label, table->agent->node,
+                     reason ? reason : "their driver does not answer");
 }
 
 static void on_hypervisor_health(GuestDriverHealth health, gint64 since, const char *reason,

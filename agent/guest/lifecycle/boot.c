@@ -181,7 +181,7 @@ static StartQueue *ensure_queue(const GuestBoot *boot, const char *name)
     return g_hash_table_lookup(boot->queues, name);
 }
 
-/* Releases before 0.4.0 do not record who has set an order. It keeps its place among all
+/* A stored order may not say who has set it. It keeps its place among all
  * guests, unless a tenant could have set it and it would keep the others off for long. */
 static const char *get_scope_of_old_order(const Agent *agent, const char *pool, gint64 delay)
 {
@@ -349,11 +349,6 @@ static char *find_unmet_start_condition(const GuestBoot *boot, const Guest *gues
     return NULL;
 }
 
-static char *alarm_key(const char *id)
-{
-    return g_strdup_printf("boot/%s", id);
-}
-
 /* Not where a second instance is known to exist, or would write to the same disks. */
 static gboolean may_advise_start(StartDoubt doubt)
 {
@@ -364,7 +359,6 @@ static gboolean may_advise_start(StartDoubt doubt)
 static void raise_alarm(const GuestBoot *boot, const Guest *guest, const char *obstacle,
                         StartDoubt doubt)
 {
-    g_autofree char *key = alarm_key(guest->id);
     g_autoptr(json_t) remedy = NULL;
     g_autoptr(GString) text = g_string_new(NULL);
     g_string_printf(text, "%s %s has not started at boot: it ", guest->id,
@@ -386,7 +380,8 @@ static void raise_alarm(const GuestBoot *boot, const Guest *guest, const char *o
                                obstacle, guest->id);
     }
 
-    alarms_raise_problem(boot->agent->alarms, &(Problem){.key = key,
+    alarms_raise_problem(boot->agent->alarms, &(Problem){.type = PROBLEM_AUTOSTART,
+                                                         .subject = guest->id,
                                                          .severity = EVENT_WARNING,
                                                          .object = guest->id,
                                                          .text = text->str,
@@ -402,8 +397,8 @@ static gboolean guest_has_task(const GuestBoot *boot, const char *id)
 
 static void remove_pending_start(GuestBoot *boot, guint index)
 {
-    g_autofree char *key = alarm_key(g_array_index(boot->due, PendingStart, index).id);
-    alarms_clear_by_key(boot->agent->alarms, key);
+    alarms_clear(boot->agent->alarms, PROBLEM_AUTOSTART,
+                 g_array_index(boot->due, PendingStart, index).id);
     g_array_remove_index(boot->due, index);
     save_pending_starts(boot);
 }

@@ -14,7 +14,6 @@
 #define STORED_DIRECTORY  "/var/lib/gantry/stored"
 #define UNSAVED_DIRECTORY "/var/lib/gantry/unsaved"
 #define WORKER_KEY        "unsaved definitions"
-#define PROBLEM           "unsaved/"
 
 enum { DEADLINE = 60000 /* ms */ };
 
@@ -116,7 +115,6 @@ static gpointer list_names(gpointer unused, GError **error)
 static void raise_problem(const Agent *agent, const char *name)
 {
     g_auto(GStrv) parts = g_strsplit(name, "-", 3);
-    g_autofree char *key = g_strconcat(PROBLEM, name, NULL);
     g_autoptr(json_t) remedy = REMEDY("node.unsaved", "node", agent->node);
     g_autofree char *text = g_strdup_printf(
         "%s/%s moved to another node without its last change on %s, which the cluster never "
@@ -124,7 +122,8 @@ static void raise_problem(const Agent *agent, const char *name)
         "repeat what is needed, and run 'gantry node dismiss %s %s'",
         parts[0], parts[1], agent->node, agent->node, parts[0], parts[1], name, agent->node);
 
-    alarms_raise_problem(agent->alarms, &(Problem){.key = key,
+    alarms_raise_problem(agent->alarms, &(Problem){.type = PROBLEM_UNSAVED,
+                                                   .subject = name,
                                                    .severity = EVENT_WARNING,
                                                    .object = agent->node,
                                                    .text = text,
@@ -207,11 +206,10 @@ static gpointer delete_definition(gpointer params, GError **error)
 static void on_definition_deleted(gpointer result, const GError *error, gpointer user)
 {
     Request *request = user;
-    g_autofree char *key =
-        g_strconcat(PROBLEM, node_dismiss_params(request->params).definition, NULL);
 
     if (!error || wire_error_code(error) == WIRE_ERROR_NOT_FOUND)
-        alarms_clear_by_key(request->agent->alarms, key);
+        alarms_clear(request->agent->alarms, PROBLEM_UNSAVED,
+                     node_dismiss_params(request->params).definition);
     request_finish_with_worker_result(result, error, request);
 }
 

@@ -59,28 +59,24 @@ static void on_repair_planned(const json_t *result, const GError *error, gpointe
 static void update_ha_rule_violation_alarms(HaManager *manager, const PlacementCluster *cluster,
                                             const char *reason)
 {
-    HaRuleRepair *repair = &manager->repair;
-    g_autoptr(json_t) before = repair->alarms;
-    repair->alarms = json_array();
+    const Agent *agent = manager->agent;
+    AlarmList *list = alarm_list_new();
 
     PTR_EACH (const PlacementRule, rule, cluster->rules ? cluster->rules->rules : NULL) {
         gboolean is_hard;
         g_autofree char *breach = placement_rule_describe_violation(cluster, rule, &is_hard);
-        g_autofree char *key = g_strconcat("ha/rule/", rule->name, NULL);
-        if (!is_hard || !(reason || wire_array_has(before, key)))
+        if (!is_hard)
             continue;
 
         if (reason)
-            alarms_raise(manager->agent->alarms, EVENT_WARNING, key, manager->agent->node,
-                         "the placement rule %s is violated: %s. Not all violations could be "
-                         "resolved: %s. See 'gantry rule mend --plan'",
-                         rule->name, breach, reason);
-        json_array_append_new(repair->alarms, json_string(key));
+            alarm_list_add(list, EVENT_WARNING, PROBLEM_HA_RULE, rule->name, agent->node,
+                           "the placement rule %s is violated: %s. Not all violations could be "
+                           "resolved: %s. See 'gantry rule mend --plan'",
+                           rule->name, breach, reason);
+        else
+            alarm_list_keep(list, PROBLEM_HA_RULE, rule->name);
     }
-
-    JSON_EACH (key, before)
-        if (!wire_array_has(repair->alarms, json_string_value(key)))
-            alarms_clear_by_key(manager->agent->alarms, json_string_value(key));
+    alarms_replace(agent->alarms, &manager->repair, list);
 }
 
 /* Returns a summary of the violations and node states, or NULL if no guest needs to move. */

@@ -78,9 +78,11 @@ static char *keys_of(const ClusterFacts *facts)
 {
     g_autoptr(GPtrArray) problems = cluster_find_problems(facts);
     GString *keys = g_string_new(NULL);
-    for (guint i = 0; i < problems->len; i++)
-        g_string_append_printf(keys, "%s%s", i ? "," : "",
-                               ((const ClusterProblem *)problems->pdata[i])->key);
+    for (guint i = 0; i < problems->len; i++) {
+        const ClusterProblem *problem = problems->pdata[i];
+        g_autofree char *key = problem_format_key(problem->type, problem->subject);
+        g_string_append_printf(keys, "%s%s", i ? "," : "", key);
+    }
     return g_string_free(keys, FALSE);
 }
 
@@ -296,7 +298,7 @@ static void check_device(const ClusterFacts *facts, const char *words)
     g_assert_cmpuint(problems->len, ==, words ? 1 : 0);
     if (words) {
         const ClusterProblem *problem = problems->pdata[0];
-        g_assert_cmpstr(problem->key, ==, "cluster/device");
+        g_assert_cmpint(problem->type, ==, PROBLEM_QUORUM_DEVICE);
         g_assert_nonnull(strstr(problem->text, words));
     }
 }

@@ -2,8 +2,11 @@
 #include "backend/base/each.h"
 #include "backend/base/error.h"
 #include "backend/doctor/doctor.h"
+#include "backend/doctor/kinds.h"
 #include "backend/wire/message.h"
 #include "tui/model/findings.h"
+
+#include <string.h>
 
 /* JSON with ' for ". */
 static json_t *parse(const char *text)
@@ -151,6 +154,59 @@ static void test_accepted(void)
            "storage-offline:tank@a ~package:zfsutils-linux@a");
 }
 
+static void test_kinds(void)
+{
+    for (ProblemType type = PROBLEM_NONE + 1; type < PROBLEM_TYPE_COUNT; type++) {
+        const ProblemKind *kind = problem_kind_get(type);
+        g_assert_cmpstr(kind->code, !=, "alarm");
+        g_assert_cmpuint(strlen(kind->cause), <=, 28);
+        if (!kind->key)
+            continue;
+
+        /* No earlier row takes its keys. */
+        g_autofree char *key = problem_format_key(type, "ct/1");
+        g_autofree char *subject = NULL;
+        g_assert_cmpint(problem_parse_key(key, &subject), ==, type);
+        g_assert_cmpstr(subject, ==, strchr(kind->key, '*') ? "ct/1" : NULL);
+    }
+}
+
+/* Each kind that 0.5.0 called "alarm", by each name under which it could be accepted. */
+static void test_stored_acceptances(void)
+{
+    for (ProblemType type = PROBLEM_NONE + 1; type < PROBLEM_TYPE_COUNT; type++) {
+        const ProblemKind *kind = problem_kind_get(type);
+        if (!kind->was_alarm)
+            continue;
+
+        g_autofree char *key = problem_format_key(type, "s:x");
+        g_autofree char *facts = g_strdup_printf("{'alarms':[{'id':'%s'}]}", key);
+        g_autofree char *covered = g_strconcat("~", kind->code, NULL);
+        g_strdelimit(key, ":", '_');
+        g_autofree char *names = g_strdup_printf("alarm alarm:%s alarm:%s@a", key, key);
+        SPLIT_EACH (name, names, " ") {
+            g_autofree char *accepted = g_strdup_printf("[{'finding':'%s'}]", name);
+            expect(with_node(NULL, "a", facts, accepted), "check", covered);
+        }
+
+        g_autofree char *elsewhere = g_strdup_printf("[{'finding':'alarm:%s@b'}]", key);
+        expect(with_node(NULL, "a", facts, elsewhere), "check", kind->code);
+    }
+
+    expect(with_node(NULL, "a", "{'alarms':[{'id':'ha'}]}", "[{'finding':'alarm'}]"), "id",
+           "ha-node@a");
+}
+
+/* Node b answers as 0.5.0 does. */
+static void test_accepted_in_mixed_cluster(void)
+{
+    json_t *answers = with_node(NULL, "a", "{'alarms':[{'id':'san/x'},{'id':'san/y'}]}",
+                                "[{'finding':'alarm:san/x'}]");
+    json_array_append_new(answers, parse("{'node':'b','cluster':'c','accepted':[],'findings':"
+                                         "[{'id':'alarm:san/x@b','check':'alarm'}]}"));
+    expect(answers, "id", "~san-paths:x@a san-paths:y@a ~alarm:san/x@b");
+}
+
 static void test_apart(void)
 {
     json_t *answers = with_node(NULL, "a", "{'recipients':{}}", "[{'finding':'no-recipient'}]");
@@ -180,6 +236,9 @@ int main(int argc, char **argv)
     g_test_add_func("/doctor/checks", test_checks);
     g_test_add_func("/doctor/once", test_once);
     g_test_add_func("/doctor/accepted", test_accepted);
+    g_test_add_func("/doctor/kinds", test_kinds);
+    g_test_add_func("/doctor/stored-acceptances", test_stored_acceptances);
+    g_test_add_func("/doctor/mixed-cluster", test_accepted_in_mixed_cluster);
     g_test_add_func("/doctor/apart", test_apart);
     g_test_add_func("/doctor/fold-nodes", test_fold_nodes);
     return g_test_run();
