@@ -139,12 +139,12 @@ static void warn_of_unknown_keys(const Agent *agent)
     for (guint i = 1; i < warnings->len; i++)
         g_warning("%s", (const char *)warnings->pdata[i]);
     if (warnings->len)
-        alarms_raise(agent->alarms, EVENT_WARNING, "configuration", agent->node, "%s%s",
-                     (const char *)warnings->pdata[0],
+        alarms_raise(agent->alarms, EVENT_WARNING, PROBLEM_CONFIGURATION, NULL, agent->node,
+                     "%s%s", (const char *)warnings->pdata[0],
                      warnings->len > 1 ? ", and so are other unknown keys: see gantryd --check"
                                        : "");
     else
-        alarms_clear_by_key(agent->alarms, "configuration");
+        alarms_clear(agent->alarms, PROBLEM_CONFIGURATION, NULL);
 }
 
 static gboolean on_reload(gpointer user)
@@ -300,12 +300,12 @@ static void on_store_health(DatabaseHealth health, const GError *reason, gpointe
 {
     AgentProcess *run = user;
     if (reason) {
-        alarms_raise(run->agent.alarms, EVENT_ERROR, "store", run->agent.node, "%s",
-                     reason->message);
+        alarms_raise(run->agent.alarms, EVENT_ERROR, PROBLEM_STORE_DATABASE, NULL,
+                     run->agent.node, "%s", reason->message);
         return;
     }
 
-    alarms_clear_by_key(run->agent.alarms, "store");
+    alarms_clear(run->agent.alarms, PROBLEM_STORE_DATABASE, NULL);
     if (run->agent.guests)
         guest_table_flush_to_store(run->agent.guests);
 }

@@ -109,12 +109,12 @@ static void add_migration_address(ClusterNodes *nodes, json_t *object)
                                     json_stringn(*address, strcspn(*address, "/")));
 
     if (!*network || node_record(object).move_address) {
-        alarms_clear_by_key(agent->alarms, "move-network");
+        alarms_clear(agent->alarms, PROBLEM_MOVE_NETWORK, NULL);
         return;
     }
 
     alarms_raise(
-        agent->alarms, EVENT_WARNING, "move-network", agent->node,
+        agent->alarms, EVENT_WARNING, PROBLEM_MOVE_NETWORK, NULL, agent->node,
         "%s has no address in the migration network %s, and uses a cluster link instead",
         agent->node, network);
     if (!nodes->retry)
@@ -366,30 +366,6 @@ json_t *cluster_nodes_list(const ClusterFacts *facts)
     return list;
 }
 
-gboolean cluster_nodes_runs_prerelease(const Store *store, const char *name)
-{
-    g_autoptr(json_t) node = cluster_nodes_read_document(store, name);
-    const NodeRecord record = node_record(node);
-    return g_str_equal(record.agent, "0.1.0") && !record.host;
-}
-
-char *cluster_nodes_find_older_than_release(const Store *store, const char *release,
-                                            const char *only)
-{
-    g_autoptr(GArray) nodes = read_stored_nodes(store);
-    ARRAY_EACH (const StoredNode, node, nodes)
-        if (!node->record.given.removed && (!only || g_str_equal(only, node->name)) &&
-            (strverscmp(WIRE_OR(node->record, agent, release), release) < 0 ||
-             cluster_nodes_runs_prerelease(store, node->name)))
-            return g_strdup(node->name);
-    return NULL;
-}
-
-char *cluster_nodes_find_lacking(const Store *store, Feature feature, const char *only)
-{
-    return cluster_nodes_find_older_than_release(store, feature_get_release(feature), only);
-}
-
 char *cluster_nodes_find_older(const Store *store)
 {
     g_autoptr(GArray) nodes = read_stored_nodes(store);
@@ -397,14 +373,4 @@ char *cluster_nodes_find_older(const Store *store)
         if (!node->record.given.removed && wire_version_is_older(node->record.agent))
             return g_strdup(node->name);
     return NULL;
-}
-
-gboolean cluster_nodes_check_upgraded(const Store *store, const char *what, GError **error)
-{
-    g_autofree char *older = cluster_nodes_find_older(store);
-    if (older)
-        return wire_fail(error, WIRE_ERROR_STATE,
-                         "%s needs Gantry %s on all nodes: upgrade %s first", what,
-                         GANTRY_VERSION, older);
-    return TRUE;
 }

@@ -15,7 +15,6 @@
 
 #include "agent/agent.h"
 #include "agent/cluster/problems.h"
-#include "backend/wire/release/features.h"
 
 #define CLUSTER_NODES_FOLDER    "nodes"
 #define CLUSTER_NODES_RETENTION 15552000 /* seconds: 180 days */
@@ -51,20 +50,6 @@ const char *cluster_nodes_find_other_on_same_host(const Store *store, const char
 /* Returns the node's record in the cluster store as a new object, empty if there is none. */
 json_t *cluster_nodes_read_document(const Store *store, const char *name);
 
-/* Returns TRUE if the node runs the preview release, which reports version 0.1.0 but no host.
- * Also TRUE for a 0.1.0 agent that has never reached libvirt. */
-gboolean cluster_nodes_runs_prerelease(const Store *store, const char *name);
-
-/* The one guard of whatever a node with the previous release would misread. Offline members
- * count too. The first returns the name (g_free) of such a node, or NULL. The second fails with
- * WIRE_ERROR_STATE; what: "a backup's key", for "... needs Gantry X on all nodes". */
+/* The one guard of whatever a node with the previous release would misread. Returns the name
+ * (g_free) of such a member, even if it is offline; or NULL if all run this release. */
 char *cluster_nodes_find_older(const Store *store);
-gboolean cluster_nodes_check_upgraded(const Store *store, const char *what, GError **error);
-
-/* Returns the name (g_free) of a node whose agent lacks the feature, or NULL.
- * Gantry's preview release counts as older than 0.1.0. A non-NULL `only` checks just that
- * node. */
-char *cluster_nodes_find_lacking(const Store *store, Feature feature, const char *only);
-/* The same, for the `.since` of a parameter. */
-char *cluster_nodes_find_older_than_release(const Store *store, const char *release,
-                                            const char *only);

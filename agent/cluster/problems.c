@@ -17,19 +17,19 @@
 static void problem_free(gpointer data)
 {
     ClusterProblem *problem = data;
-    g_free(problem->key);
+    g_free(problem->subject);
     g_free(problem->object);
     g_free(problem->text);
     g_free(problem);
 }
 
-/* Takes ownership of key. */
-G_GNUC_PRINTF(5, 6)
-static void add_problem(GPtrArray *list, EventSeverity severity, char *key, const char *object,
-                        const char *format, ...)
+G_GNUC_PRINTF(6, 7)
+static void add_problem(GPtrArray *list, EventSeverity severity, ProblemType type,
+                        const char *subject, const char *object, const char *format, ...)
 {
     ClusterProblem *problem = g_new(ClusterProblem, 1);
-    *problem = (ClusterProblem){key, severity, g_strdup(object), TEXT_FROM_ARGUMENTS(format)};
+    *problem = (ClusterProblem){type, g_strdup(subject), severity, g_strdup(object),
+                                TEXT_FROM_ARGUMENTS(format)};
     g_ptr_array_add(list, problem);
 }
 
@@ -38,21 +38,21 @@ static void add_problem(GPtrArray *list, EventSeverity severity, char *key, cons
 static void check_corosync(const ClusterFacts *facts, GPtrArray *list)
 {
     if (facts->conf_error)
-        add_problem(list, EVENT_ERROR, g_strdup("cluster/conf"), facts->node,
+        add_problem(list, EVENT_ERROR, PROBLEM_CONF_UNUSABLE, NULL, facts->node,
                     "%s's corosync.conf can't be used: %s", facts->node, facts->conf_error);
     if (!facts->conf)
         return;
 
     if (facts->state == MEMBERSHIP_ABSENT)
         add_problem(
-            list, EVENT_ERROR, g_strdup("cluster/corosync"), facts->node,
+            list, EVENT_ERROR, PROBLEM_COROSYNC, NULL, facts->node,
             "corosync does not run on %s, so it takes no part in the cluster; its guests go on "
             "running. Start it with: systemctl start corosync; why it ended is in journalctl "
             "-u corosync",
             facts->node);
     if (facts->state == MEMBERSHIP_SILENT)
         add_problem(
-            list, EVENT_ERROR, g_strdup("cluster/corosync"), facts->node,
+            list, EVENT_ERROR, PROBLEM_COROSYNC, NULL, facts->node,
             "corosync on %s does not answer: it is stopped or gets no CPU time, and the "
             "cluster state shown is stale. If this persists: systemctl restart corosync",
             facts->node);
@@ -86,7 +86,7 @@ static void check_quorum(const ClusterFacts *facts, GPtrArray *list)
             : g_strdup("; wait until the other nodes have started corosync");
 
     add_problem(
-        list, EVENT_ERROR, g_strdup("cluster/quorum"), facts->node,
+        list, EVENT_ERROR, PROBLEM_QUORUM, NULL, facts->node,
         "cluster %s is not quorate on %s: %u of %u votes, %u are needed. Guests keep running, "
         "but the cluster is read-only%s",
         view->cluster ? view->cluster : "?", facts->node, view->total, view->expected,
@@ -114,9 +114,10 @@ static void add_link_down_problems(const MembershipNode *node, GPtrArray *list)
     ARRAY_EACH (const MembershipLink, link, node->member && up ? node->links : NULL) {
         if (link->connected)
             continue;
+
+        g_autofree char *subject = g_strdup_printf("%s/%u", node->name, link->link);
         add_problem(
-            list, EVENT_WARNING, g_strdup_printf("cluster/link/%s/%u", node->name, link->link),
-            node->name,
+            list, EVENT_WARNING, PROBLEM_LINK_DOWN, subject, node->name,
             "link %u to %s (%s) is down, and the cluster uses the remaining links: check that "
             "node's cable, switch and address",
             link->link, node->name, link->address);
@@ -131,7 +132,7 @@ static void check_clock(const ClusterFacts *facts, const MembershipNode *node, G
         ABS(sample->offset) - sample->uncertainty < CLUSTER_CLOCK_SKEW_MAX)
         return;
     add_problem(
-        list, EVENT_WARNING, g_strdup_printf("cluster/clock/%s", node->name), node->name,
+        list, EVENT_WARNING, PROBLEM_CLOCKS_APART, node->name, node->name,
         "the clock of %s is %.1f s %s that of %s (+/- %.1f s): synchronize both with NTP, see "
         "timedatectl",
         node->name, (double)ABS(sample->offset) / G_USEC_PER_SEC,
@@ -145,7 +146,7 @@ static void warn_if_corosync_conf_differs(const ClusterFacts *facts, const Membe
     if (!facts->follower || !corosync_conf_sync_differs_on_node(facts->follower, node->id))
         return;
     add_problem(
-        list, EVENT_WARNING, g_strdup_printf("cluster/text/%s", node->name), node->name,
+        list, EVENT_WARNING, PROBLEM_CONF_TEXT, node->name, node->name,
         "corosync.conf on %s is not the same as on %s, although the versions are equal: one "
         "was edited by hand. Raise config_version in the correct file, and the other nodes "
         "adopt it; until then no node can join",
@@ -160,7 +161,7 @@ static void check_duplicate_host_uuid(const ClusterFacts *facts, const Membershi
     if (!twin || strcmp(twin, node->name) > 0)
         return;
     add_problem(
-        list, EVENT_WARNING, g_strdup_printf("cluster/host/%s", node->name), node->name,
+        list, EVENT_WARNING, PROBLEM_HOST_UUID, node->name, node->name,
         "%s and %s have the same host UUID, so libvirt refuses live migration between them. On "
         "one of them set host_uuid in /etc/libvirt/libvirtd.conf to the output of uuidgen, and "
         "restart libvirtd and gantryd",
@@ -184,7 +185,7 @@ static void check_agent(const ClusterFacts *facts, const MembershipNode *node, G
         return;
 
     add_problem(
-        list, EVENT_ERROR, g_strdup_printf("cluster/agent/%s", node->name), node->name,
+        list, EVENT_ERROR, PROBLEM_AGENT_DOWN, node->name, node->name,
         "gantryd on %s does not answer, so that node runs no backups or replication and "
         "reports no problems: see systemctl status gantryd there, and restart it",
         node->name);
@@ -201,8 +202,8 @@ static void check_release(const ClusterFacts *facts, const MembershipNode *node,
     if (!node->member || !sample || !wire_version_is_too_old(sample->agent))
         return;
 
-    add_problem(list, EVENT_ERROR, g_strdup_printf("cluster/release/%s", node->name),
-                node->name, WIRE_TOO_OLD_FORMAT ". Until then it gets no guests", node->name,
+    add_problem(list, EVENT_ERROR, PROBLEM_OLD_RELEASE, node->name, node->name,
+                WIRE_TOO_OLD_FORMAT ". Until then it gets no guests", node->name,
                 sample->agent);
 }
 
@@ -220,8 +221,7 @@ static void add_node_problems(const ClusterFacts *facts, GPtrArray *list)
 
         /* guest.recover is refused without quorum, so the advice depends on quorum. */
         if (!node->member)
-            add_problem(list, EVENT_ERROR, g_strdup_printf("cluster/node/%s", node->name),
-                        node->name,
+            add_problem(list, EVENT_ERROR, PROBLEM_NODE_DOWN, node->name, node->name,
                         "%s is not seen in the cluster: is the machine on, does corosync run "
                         "there, and is it reached at %s? When it is off%s, 'gantry guest "
                         "recover %s' starts its guests elsewhere",
@@ -229,8 +229,7 @@ static void add_node_problems(const ClusterFacts *facts, GPtrArray *list)
                         view->quorate ? "" : " and the cluster has quorum again", node->name);
         else if (node->config_version && node->config_version != view->config_version)
             add_problem(
-                list, EVENT_WARNING, g_strdup_printf("cluster/version/%s", node->name),
-                node->name,
+                list, EVENT_WARNING, PROBLEM_CONF_VERSION, node->name, node->name,
                 "%s has version %" G_GUINT64_FORMAT
                 " of corosync.conf, this node %" G_GUINT64_FORMAT
                 ": copy the file of the higher version there and run corosync-cfgtool -R",
@@ -269,7 +268,7 @@ static void check_orphaned_guests(const ClusterFacts *facts, GPtrArray *list)
             continue;
 
         add_problem(
-            list, EVENT_WARNING, g_strdup_printf("cluster/guests/%s", node), node,
+            list, EVENT_WARNING, PROBLEM_ORPHANS, node, node,
             "%s was removed, and its guests are orphaned (%s%s). Take over each on a node that "
             "can access its disks: gantry -H NODE guest take GUEST --confirm %s; or drop its "
             "record: gantry guest delete GUEST --confirm NAME",
@@ -286,23 +285,23 @@ static void report_corosync_conf_problems(const ClusterFacts *facts, GPtrArray *
 
     guint64 version = corosync_conf_version(facts->conf);
     if (!corosync_conf_is_encrypted(facts->conf))
-        add_problem(list, EVENT_WARNING, g_strdup("cluster/encryption"), facts->node,
+        add_problem(list, EVENT_WARNING, PROBLEM_UNENCRYPTED, NULL, facts->node,
                     "corosync traffic is not encrypted: set crypto_cipher and crypto_hash in "
                     "corosync.conf");
     if (corosync_conf_is_two_node(facts->conf))
         add_problem(
-            list, EVENT_WARNING, g_strdup("cluster/two-node"), facts->node,
+            list, EVENT_WARNING, PROBLEM_SPLIT_BRAIN, NULL, facts->node,
             "corosync.conf has two_node: if the nodes lose contact, both stay quorate (split "
             "brain). Use a third node or a quorum device instead");
     if (facts->view && facts->view->config_version != version)
-        add_problem(list, EVENT_WARNING, g_strdup("cluster/loaded"), facts->node,
+        add_problem(list, EVENT_WARNING, PROBLEM_CONF_NOT_LOADED, NULL, facts->node,
                     "corosync.conf on %s has version %" G_GUINT64_FORMAT
                     ", corosync has loaded %" G_GUINT64_FORMAT ": run corosync-cfgtool -R",
                     facts->node, version, facts->view->config_version);
     if (facts->view && facts->view->cluster &&
         !g_str_equal(facts->view->cluster, corosync_conf_cluster_name(facts->conf)))
         add_problem(
-            list, EVENT_WARNING, g_strdup("cluster/name"), facts->node,
+            list, EVENT_WARNING, PROBLEM_NAME_NOT_LOADED, NULL, facts->node,
             "corosync on %s runs under the cluster's earlier name %s: gantry -H %s cluster "
             "restart",
             facts->node, facts->view->cluster, facts->node);
@@ -321,14 +320,14 @@ static void check_quorum_device(const ClusterFacts *facts, GPtrArray *list)
 
     if (!own->qdevice_alive)
         add_problem(
-            list, EVENT_WARNING, g_strdup("cluster/device"), facts->node,
+            list, EVENT_WARNING, PROBLEM_QUORUM_DEVICE, NULL, facts->node,
             "corosync-qdevice does not run on %s, so the quorum device %s gives it no vote: "
             "%s%sstart it with: systemctl start corosync-qdevice",
             facts->node, device->host, facts->qdevice_error ? facts->qdevice_error : "",
             facts->qdevice_error ? "; " : "");
     else if (g_strcmp0(state, "Connected") == 0)
         add_problem(
-            list, EVENT_WARNING, g_strdup("cluster/device"), facts->node,
+            list, EVENT_WARNING, PROBLEM_QUORUM_DEVICE, NULL, facts->node,
             "the quorum device %s is connected, but gives %s no vote%s", device->host,
             facts->node,
             membership_view_count_members(view) < view->nodes->len
@@ -337,7 +336,7 @@ static void check_quorum_device(const ClusterFacts *facts, GPtrArray *list)
                 : ": it has not decided yet. If this persists: corosync-qdevice-tool -sv");
     else
         add_problem(
-            list, EVENT_WARNING, g_strdup("cluster/device"), facts->node,
+            list, EVENT_WARNING, PROBLEM_QUORUM_DEVICE, NULL, facts->node,
             "the quorum device %s gives no vote on %s%s%s: is that machine on, does "
             "corosync-qnetd run there, and is its TCP port 5403 open? Until it is back the "
             "loss of a node can cost the cluster its quorum",
@@ -354,7 +353,7 @@ static void report_store_lacks_majority(const ClusterFacts *facts, GPtrArray *li
     g_autofree char *names = g_strjoinv(", ", missing);
     g_autofree char *confirm = g_strjoinv(",", missing);
     add_problem(
-        list, EVENT_ERROR, g_strdup("cluster/store"), facts->node,
+        list, EVENT_ERROR, PROBLEM_STORE, NULL, facts->node,
         "%s reaches too few of the store's members, so the store is read-only. Start the "
         "missing nodes and their gantryd (%s). Only if that is impossible, or their store file "
         "was lost: gantry -H %s cluster recover --confirm %s continues from this node's data, "
@@ -370,8 +369,7 @@ static void check_peer_store_protocol_versions(const ClusterFacts *facts, GPtrAr
         guint version = cluster_store_get_mismatched_version(facts->cluster_store, node->id);
         if (version && node->name)
             add_problem(
-                list, EVENT_ERROR, g_strdup_printf("cluster/protocol/%s", node->name),
-                node->name,
+                list, EVENT_ERROR, PROBLEM_PROTOCOL, node->name, node->name,
                 "%s speaks version %u of the store's protocol and %s version %d, so they share "
                 "no changes: upgrade %s",
                 node->name, version, facts->node, STORE_STREAM_VERSION,
@@ -389,7 +387,7 @@ static void add_replicated_store_problems(const ClusterFacts *facts, GPtrArray *
 
     if (corosync_conf_get_store_id(facts->conf) == 0) {
         add_problem(
-            list, EVENT_WARNING, g_strdup("cluster/store"), facts->node,
+            list, EVENT_WARNING, PROBLEM_STORE, NULL, facts->node,
             "corosync.conf was not created by gantry, so each node keeps its own tags, guest "
             "numbers and roles: to share them, add a section gantry with a line store: NUMBER "
             "(any number, the same on all nodes)");
@@ -402,20 +400,20 @@ static void add_replicated_store_problems(const ClusterFacts *facts, GPtrArray *
 
     if (store->state == STORE_DIVERGED)
         add_problem(
-            list, EVENT_ERROR, g_strdup("cluster/store"), facts->node,
+            list, EVENT_ERROR, PROBLEM_STORE, NULL, facts->node,
             "the store of %s differs from the other nodes' and accepts no changes: its file or "
             "its memory was damaged. Replace it with their copy: gantry -H %s cluster resync "
             "--confirm %s",
             facts->node, facts->node, facts->node);
     else if (store->state == STORE_FOREIGN)
         add_problem(
-            list, EVENT_ERROR, g_strdup("cluster/store"), facts->node,
+            list, EVENT_ERROR, PROBLEM_STORE, NULL, facts->node,
             "the store of %s belongs to another cluster: gantry -H %s cluster resync --confirm "
             "%s replaces it with this cluster's store",
             facts->node, facts->node, facts->node);
     else if (store->state == STORE_FAILING)
         add_problem(
-            list, EVENT_ERROR, g_strdup("cluster/store"), facts->node,
+            list, EVENT_ERROR, PROBLEM_STORE, NULL, facts->node,
             "%s cannot save changes to the cluster's store, and the other nodes can continue "
             "only if they are a majority%s%s",
             facts->node, facts->store_error ? ": " : "",
@@ -424,7 +422,7 @@ static void add_replicated_store_problems(const ClusterFacts *facts, GPtrArray *
         report_store_lacks_majority(facts, list);
     else if (store->state == STORE_JOINING && quorate)
         add_problem(
-            list, EVENT_WARNING, g_strdup("cluster/store"), facts->node,
+            list, EVENT_WARNING, PROBLEM_STORE, NULL, facts->node,
             "%s has not been taken into the cluster's store yet: gantryd has to run on a "
             "majority of the nodes",
             facts->node);
@@ -439,13 +437,12 @@ static void check_peer_store(const ClusterFacts *facts, const MembershipNode *no
     if (peer && peer->state != STORE_FAILING && peer->state != STORE_DIVERGED)
         return;
 
-    char *key = g_strconcat("cluster/peer/", node->name, NULL);
     if (peer)
-        add_problem(list, EVENT_WARNING, key, node->name,
+        add_problem(list, EVENT_WARNING, PROBLEM_STORE_PEER, node->name, node->name,
                     "the store of %s is %s: gantry -H %s cluster status says why", node->name,
                     store_state_to_string(peer->state), node->name);
     else
-        add_problem(list, EVENT_WARNING, key, node->name,
+        add_problem(list, EVENT_WARNING, PROBLEM_STORE_PEER, node->name, node->name,
                     "gantryd on %s does not answer: see systemctl status gantryd there",
                     node->name);
 
@@ -496,7 +493,7 @@ static gboolean check_own_membership(const ClusterFacts *facts, GPtrArray *list)
                                   "removed this node",
                                   verdict->peer, node, cluster);
         add_problem(
-            list, EVENT_ERROR, g_strdup("cluster/standing"), node,
+            list, EVENT_ERROR, PROBLEM_STANDING, NULL, node,
             "%s. Its guests go on running. To join again: gantry -H %s cluster join %s. To "
             "leave for good: gantry -H %s cluster leave --alone --confirm %s",
             what, verdict->peer, node, node, node);
@@ -506,7 +503,7 @@ static gboolean check_own_membership(const ClusterFacts *facts, GPtrArray *list)
     if (verdict->version <= corosync_conf_version(facts->conf))
         return FALSE;
     add_problem(
-        list, EVENT_ERROR, g_strdup("cluster/standing"), facts->node,
+        list, EVENT_ERROR, PROBLEM_STANDING, NULL, facts->node,
         "cluster %s was changed while %s was off, so its corosync does not find the others: %s "
         "has version %" G_GUINT64_FORMAT " of corosync.conf, %s %" G_GUINT64_FORMAT
         ". Joining once more brings it up to date: gantry -H %s cluster join %s",

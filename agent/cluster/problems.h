@@ -6,6 +6,7 @@
 #include "agent/core/events.h"
 #include "backend/corosync/conf.h"
 #include "backend/corosync/membership.h"
+#include "backend/doctor/kinds.h"
 #include "backend/store/store.h"
 
 #include <jansson.h>
@@ -14,7 +15,8 @@
 #define CLUSTER_CLOCK_SKEW_MAX 1000000 /* microseconds */
 
 typedef struct {
-    char *key; /* stable while the problem lasts: cluster/quorum, cluster/link/node2/1 */
+    ProblemType type;
+    char *subject; /* or NULL */
     EventSeverity severity;
     char *object;
     char *text;

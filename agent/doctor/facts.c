@@ -251,7 +251,7 @@ static gboolean needs_backups(const Agent *agent)
 {
     g_autoptr(json_t) jobs =
         agent->schedules ? schedule_table_to_json(agent->schedules, "backup.all") : NULL;
-    return json_array_size(jobs) > 0 || start_gate_advice_needs_backups(agent);
+    return json_array_size(jobs) > 0;
 }
 
 static gboolean never(const Agent *agent)

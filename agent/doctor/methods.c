@@ -147,8 +147,7 @@ static void on_doctor_input_gathered(const json_t *facts, gpointer user)
         doctor_monitor_reconcile(monitor, facts, findings);
 
     g_autoptr(json_t) checks = doctor_list_check_names();
-    const json_t *backups = backup_list_result(json_object_get(facts, "backups")).backups;
-    json_t *advice = start_gate_list_advice(request->agent, backups);
+    json_t *advice = start_gate_list_advice(request->agent);
     advise_on_running_copies(request->agent, json_object_get(facts, "guests"), advice);
     advise_on_secure_boot(json_object_get(facts, "secureboot"), advice);
 

@@ -147,9 +147,8 @@ static gboolean this_node_raises_guest_alarm(const HaEntry *entry, const HaView 
 {
     guint place = ha_manager_node_index(entry->manager, entry->document->node);
     return ha_entry_is_local(entry) ||
-           (view->manages &&
-            (place == LEASE_NODES_MAX || view->cluster.nodes[place].ha_only_running ||
-             ha_node_is_lost(entry->manager, entry->document->node)));
+           (view->manages && (place == LEASE_NODES_MAX || view->cluster.nodes[place].outdated ||
+                              ha_node_is_lost(entry->manager, entry->document->node)));
 }
 
 void ha_health_update(HaManager *manager, const HaView *view)

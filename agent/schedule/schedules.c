@@ -126,7 +126,7 @@ static ScheduleReport report_of(const Schedule *schedule)
                             schedule->run};
 }
 
-static void clear_alarm(const Schedule *schedule, const char *alarm)
+static void clear_alarm(const Schedule *schedule, ProblemType alarm)
 {
     schedule_report_clear(report_of(schedule), alarm);
 }
@@ -230,15 +230,16 @@ static void record_scheduled_run_result(Schedule *schedule, const TaskInfo *task
         wire_set_string(schedule->run, "code", wire_error_name(task->code));
 
     g_clear_pointer(&schedule->progress, g_free);
-    clear_alarm(schedule, SCHEDULE_STUCK);
+    clear_alarm(schedule, PROBLEM_SCHEDULE_STUCK);
 
     if (state == TASK_DONE) {
         const ScheduleRun handled = {.guests = schedule_run(task->result).guests};
         json_object_update_new(schedule->run, schedule_run_json(&handled));
-        clear_alarm(schedule, SCHEDULE_FAILED);
+        clear_alarm(schedule, PROBLEM_SCHEDULE_FAILED);
         schedule->warnings = schedule_report_success(report_of(schedule), task);
     } else if (state == TASK_CANCELLED) {
-        schedule_report_error(report_of(schedule), NULL, "was cancelled (task %s)", task->id);
+        schedule_report_error(report_of(schedule), PROBLEM_NONE, "was cancelled (task %s)",
+                              task->id);
     } else {
         wire_set_string(schedule->run, "error", error ? error : "see its task");
         schedule_report_failure(report_of(schedule), task, is_common_to_all_nodes(schedule));
@@ -254,7 +255,7 @@ void schedule_table_mark_made_up(ScheduleTable *table, const char *name, gint64 
         return;
 
     wire_set_boolean(schedule->run, "made_up", TRUE);
-    clear_alarm(schedule, SCHEDULE_FAILED);
+    clear_alarm(schedule, PROBLEM_SCHEDULE_FAILED);
     save_last_run_of_schedule(schedule);
 }
 
@@ -272,7 +273,7 @@ static void report_if_scheduled_task_stalled(Schedule *schedule, const TaskInfo 
                schedule->progressed < deadline_after(-overdue_run_grace_period(schedule))) {
         schedule->progressed = 0;
         schedule_report_error(
-            report_of(schedule), SCHEDULE_STUCK,
+            report_of(schedule), PROBLEM_SCHEDULE_STUCK,
             "seems to hang: its task has made no progress for %" G_GINT64_FORMAT
             " s. Check its storage and guests, and see gantry task log %s",
             overdue_run_grace_period(schedule), task->id);
@@ -343,7 +344,7 @@ static void begin_run_record(Schedule *schedule, const char *task)
 
     schedule->own = (ExpectedRun){0};
     schedule->wants_ping = FALSE;
-    clear_alarm(schedule, SCHEDULE_STUCK);
+    clear_alarm(schedule, PROBLEM_SCHEDULE_STUCK);
 }
 
 static void on_scheduled_call_reply(const json_t *result, const GError *refusal, gpointer user)
@@ -372,7 +373,7 @@ static void on_scheduled_call_reply(const json_t *result, const GError *refusal,
     if (due && !schedule->own.is_reported &&
         wire_now_unix_seconds() - due > MIN(overdue_run_grace_period(schedule), OVERDUE)) {
         g_autofree char *time = format_time(due);
-        schedule_report_error(report_of(schedule), NULL,
+        schedule_report_error(report_of(schedule), PROBLEM_NONE,
                               "missed its run of %s on this node, and makes up for it now",
                               time);
     }
@@ -577,7 +578,7 @@ static void on_next_run_computed(gpointer result, const GError *error, gpointer 
 
     if (next) {
         if (schedule->is_next_unknown)
-            clear_alarm(schedule, SCHEDULE_STUCK);
+            clear_alarm(schedule, PROBLEM_SCHEDULE_STUCK);
         schedule->next = *next;
         schedule->compute_again = 0;
         schedule->is_next_unknown = FALSE;
@@ -587,7 +588,7 @@ static void on_next_run_computed(gpointer result, const GError *error, gpointer 
     /* One failure may be transient; after two in a row, report that the schedule is stuck. */
     if (schedule->compute_again && !schedule->is_next_unknown && runs_on_this_node(schedule)) {
         schedule->is_next_unknown = TRUE;
-        schedule_report_error(report_of(schedule), SCHEDULE_STUCK,
+        schedule_report_error(report_of(schedule), PROBLEM_SCHEDULE_STUCK,
                               "does not run, as its next time is not known: %s",
                               error ? error->message : "no answer");
     }
@@ -638,12 +639,12 @@ static void queue_or_skip_due_run(Schedule *schedule, gboolean running)
 
     if (running && !is_relief(schedule))
         schedule_report_error(
-            report_of(schedule), SCHEDULE_STUCK,
+            report_of(schedule), PROBLEM_SCHEDULE_STUCK,
             "skipped its run of %s: the previous one has not ended. See gantry task log %s",
             time, schedule_run(schedule->run).task);
     else if (is_skipped && !running && run.since >= schedule->quiet_until)
-        schedule_report_error(report_of(schedule), SCHEDULE_STUCK, "skipped its run of %s: %s",
-                              time, schedule->obstacle);
+        schedule_report_error(report_of(schedule), PROBLEM_SCHEDULE_STUCK,
+                              "skipped its run of %s: %s", time, schedule->obstacle);
 
     schedule->after = wire_now_unix_seconds();
     schedule->next = 0;
@@ -671,11 +672,11 @@ static void report_overdue_runs_on_other_nodes(Schedule *schedule)
 
     if (!missing || has_guest) {
         *others = (ExpectedRun){0};
-        clear_alarm(schedule, SCHEDULE_MISSED);
+        clear_alarm(schedule, PROBLEM_SCHEDULE_MISSED);
     } else if (cluster_store_is_leader(store) &&
                flag_newly_overdue_scheduled_run(schedule, others)) {
         g_autofree char *time = format_time(others->due);
-        schedule_report_error(report_of(schedule), SCHEDULE_MISSED,
+        schedule_report_error(report_of(schedule), PROBLEM_SCHEDULE_MISSED,
                               "is overdue: its run of %s has not begun %s", time, missing);
     }
 }
@@ -694,11 +695,11 @@ static void report_if_schedule_overdue_here(Schedule *schedule)
     if (schedule->own.due && is_due_run_taken_elsewhere(schedule)) {
         schedule->own = (ExpectedRun){0};
         g_clear_pointer(&schedule->obstacle, g_free);
-        clear_alarm(schedule, SCHEDULE_STUCK);
+        clear_alarm(schedule, PROBLEM_SCHEDULE_STUCK);
     } else if (schedule->obstacle &&
                flag_newly_overdue_scheduled_run(schedule, &schedule->own)) {
         g_autofree char *time = format_time(schedule->own.due);
-        schedule_report_error(report_of(schedule), SCHEDULE_STUCK,
+        schedule_report_error(report_of(schedule), PROBLEM_SCHEDULE_STUCK,
                               "is overdue: its run of %s can't begin: %s", time,
                               schedule->obstacle);
     }
@@ -737,7 +738,7 @@ static void forget_outdated_failure(Schedule *schedule)
         return;
 
     wire_json_unref_and_set(&schedule->run, NULL);
-    clear_alarm(schedule, SCHEDULE_FAILED);
+    clear_alarm(schedule, PROBLEM_SCHEDULE_FAILED);
     save_last_run_of_schedule(schedule);
 }
 
@@ -816,9 +817,9 @@ static void load_schedule(ScheduleTable *table, const StoreDocument *document)
         schedule->next = schedule->after = schedule->compute_again = 0;
         schedule->own = schedule->others = (ExpectedRun){0};
         schedule->is_next_unknown = FALSE;
-        clear_alarm(schedule, SCHEDULE_MISSED);
+        clear_alarm(schedule, PROBLEM_SCHEDULE_MISSED);
         if (!schedule->progress)
-            clear_alarm(schedule, SCHEDULE_STUCK);
+            clear_alarm(schedule, PROBLEM_SCHEDULE_STUCK);
     }
     json_decref(schedule->document.json);
     schedule->document = schedule_document(content);
@@ -834,9 +835,9 @@ static void on_schedule_changed(const char *path, const StoreDocument *document,
     if (document) {
         load_schedule(table, document);
     } else if (!strchr(name, '/') && find_schedule(table, name)) {
-        clear_alarm(find_schedule(table, name), SCHEDULE_FAILED);
-        clear_alarm(find_schedule(table, name), SCHEDULE_STUCK);
-        clear_alarm(find_schedule(table, name), SCHEDULE_MISSED);
+        clear_alarm(find_schedule(table, name), PROBLEM_SCHEDULE_FAILED);
+        clear_alarm(find_schedule(table, name), PROBLEM_SCHEDULE_STUCK);
+        clear_alarm(find_schedule(table, name), PROBLEM_SCHEDULE_MISSED);
         schedule_review_clear(report_of(find_schedule(table, name)));
         g_tree_remove(table->schedules, name);
     }

@@ -385,8 +385,6 @@ static StoreTransaction *build_user_add_or_set_transaction(const Store *store, R
 static StoreTransaction *build_add_user_transaction(const Store *store, gpointer request,
                                                     GError **error)
 {
-    if (!resource_pool_check_node_versions(store, "adding a user", error))
-        return NULL;
     return build_user_add_or_set_transaction(store, request, FALSE, error);
 }
 

@@ -288,9 +288,3 @@ const char *wire_error_get_holder(const GError *error)
         return NULL;
     return wire_error_get_private(error)->holder;
 }
-
-gboolean wire_error_is_unknown_parameter(const GError *error, const char *parameter)
-{
-    return wire_error_reason(error) == WIRE_REASON_UNKNOWN_PARAMETER &&
-           g_strcmp0(wire_error_get_field_name(error), parameter) == 0;
-}

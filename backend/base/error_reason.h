@@ -72,6 +72,3 @@ WireReason wire_error_reason(const GError *error);
 /* The ID of the task that holds the object. Setting it sets WIRE_REASON_HELD_BY_TASK. */
 void wire_error_set_holder(GError **error, const char *task);
 const char *wire_error_get_holder(const GError *error);
-
-/* Whether an agent refused a call because its release lacks that parameter. */
-gboolean wire_error_is_unknown_parameter(const GError *error, const char *parameter);

@@ -6,7 +6,7 @@
  * by lowest index. Low memory never disqualifies a node, since guests seldom use all of theirs.
  *
  * Pure. agent/ha/placement/placement.c gathers the inputs. A zero or NULL input never counts
- * against a node, so a node of an older release, which reports less, is not ruled out for that.
+ * against a node, so a node that has reported nothing yet is not ruled out for that.
  * Strings are borrowed, sizes are bytes, and node sets are bit masks by index. */
 #pragma once
 

@@ -1,7 +1,6 @@
 subdir('methods')
 wire_lib = static_library('wire',
   'channel.c',
-  'compat.c',
   'message.c',
   'method.c',
   'method_check.c',

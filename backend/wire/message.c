@@ -1,7 +1,6 @@
 #include "backend/wire/message.h"
 
 #include "backend/base/error.h"
-#include "backend/base/error_reported.h"
 #include "backend/base/text.h"
 #include "backend/wire/reason.h"
 #include "backend/wire/remedy.h"
@@ -159,7 +158,7 @@ static int jsonrpc_error_code(WireErrorCode code)
 
 char *wire_message_serialize_error(gint64 id, const GError *error)
 {
-    WireErrorCode code = wire_error_get_reported_code(error);
+    WireErrorCode code = wire_error_code(error);
     const char *field = wire_error_get_field_name(error);
 
     json_t *data =

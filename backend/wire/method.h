@@ -96,8 +96,6 @@ typedef struct {
     bool assigns;  /* a list of NAME=VALUE parameters for another method; may hold secrets */
     bool admin;    /* only administrators may pass it, whatever the method's role */
 
-    const char *since; /* release that added it, "0.2.0"; NULL: as old as schedule support */
-
     /* Form layout and defaults, for methods with many parameters. All may be NULL. */
     const char *label; /* display name; default: name */
     const char *page;  /* form page that shows this field; default: the previous field's page */

@@ -375,6 +375,5 @@ def partial_backup(lab):
 
 
 lib.run_cases([read_only_storage, full_storage, originals, omitted_data, omitted_vm_disk, running_vm_returns,
-               data_in_no_backup,
-               return_without_disk, only_copy, deleted_guest, other_writers, older_job, namespace_of_storage,
-               partial_backup], nodes=2, prepare=prepare)
+               data_in_no_backup, return_without_disk, only_copy, deleted_guest, other_writers, older_job,
+               namespace_of_storage, partial_backup], nodes=2, prepare=prepare)

@@ -3,7 +3,6 @@
 #include "agent/storage/private_media.h"
 #include "backend/wire/params/pool.h"
 
-#include "agent/cluster/nodes.h"
 #include "agent/guest/inventory/guests.h"
 #include "agent/rpc/audit.h"
 #include "agent/rpc/handlers.h"
@@ -106,15 +105,6 @@ json_t *resource_pool_read_quota(const Store *store, const char *name)
         if (g_str_has_prefix(key, "max_"))
             json_object_set(quota, key + strlen("max_"), value);
     return quota;
-}
-
-gboolean resource_pool_check_node_versions(const Store *store, const char *feature,
-                                           GError **error)
-{
-    g_autofree char *older = cluster_nodes_find_lacking(store, FEATURE_TENANTS, NULL);
-    return !older ||
-           wire_fail(error, WIRE_ERROR_STATE,
-                     "%s needs Gantry 0.3.0 on all nodes: upgrade %s first", feature, older);
 }
 
 /* Returns a new object with the pool's comment and, if set, its private flag and quotas. */

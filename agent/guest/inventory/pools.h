@@ -35,6 +35,3 @@ char *resource_pool_media_prefix(const Store *store, const char *name);
 /* Returns a new array of those prefixes, for the pools where the caller has at least `role`. */
 json_t *resource_pool_list_media_prefixes(const Store *store, const Caller *caller,
                                           WireRole role);
-/* Fails with WIRE_ERROR_STATE while a node older than 0.3.0 would ignore the feature. */
-gboolean resource_pool_check_node_versions(const Store *store, const char *feature,
-                                           GError **error);

@@ -352,8 +352,7 @@ static char *find_unmet_start_condition(const GuestBoot *boot, const Guest *gues
 /* Not where a second instance is known to exist, or would write to the same disks. */
 static gboolean may_advise_start(StartDoubt doubt)
 {
-    return doubt == START_DOUBT_MIGRATED || doubt == START_DOUBT_UNREAD ||
-           doubt == START_DOUBT_OLD_NODE;
+    return doubt == START_DOUBT_MIGRATED || doubt == START_DOUBT_UNREAD;
 }
 
 static void raise_alarm(const GuestBoot *boot, const Guest *guest, const char *obstacle,

@@ -426,12 +426,7 @@ static gboolean is_in_cluster(const Agent *agent)
     return agent->guests && store_is_loaded(agent->store) && !store_is_standalone(agent->store);
 }
 
-gboolean start_gate_advice_needs_backups(const Agent *agent)
-{
-    return FALSE;
-}
-
-json_t *start_gate_list_advice(const Agent *agent, const json_t *backups)
+json_t *start_gate_list_advice(const Agent *agent)
 {
     const GuestTable *table = agent->guests;
     json_t *advice = json_array();

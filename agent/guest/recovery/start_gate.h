@@ -43,7 +43,6 @@ typedef enum {
     START_DOUBT_MARKED,
     START_DOUBT_MIGRATED,
     START_DOUBT_UNREAD, /* the marks are unknown */
-    START_DOUBT_OLD_NODE,
 } StartDoubt;
 
 /* Returns START_DOUBT_NONE once this node has had quorum. */
@@ -52,9 +51,7 @@ StartDoubt start_gate_find_doubt(const GuestTable *table, const Guest *guest);
 const char *start_doubt_describe(StartDoubt doubt);
 /* Returns a new array with a text for each guest that has local disks, and would still wait for
  * quorum at the next boot. */
-json_t *start_gate_list_advice(const Agent *agent, const json_t *backups);
-/* Whether that advice depends on the backups. */
-gboolean start_gate_advice_needs_backups(const Agent *agent);
+json_t *start_gate_list_advice(const Agent *agent);
 
 /* Whether a mark can decide the start of that guest, which may be on any node. */
 gboolean start_gate_relies_on_marks(const GuestTable *table, int number);

@@ -750,7 +750,6 @@ void ha_manager_free(HaManager *manager)
     ha_rules_free(manager->rules);
     g_free(manager->repair.situation);
     g_free(manager->repair.why);
-    json_decref(manager->repair.alarms);
     if (manager->freezing.request)
         request_free(manager->freezing.request);
     json_decref(manager->freezing.before);

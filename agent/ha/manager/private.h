@@ -97,7 +97,6 @@ typedef struct {
     gint64 due, pause;  /* time of the next repair attempt, and the current backoff */
     char *why;          /* why the last repair left violations; NULL: no repair has ended yet */
     gboolean is_asking; /* awaiting the plan that fixes rule violations, or rule.mend's reply */
-    json_t *alarms;     /* keys of the raised alarms */
 } HaRuleRepair;
 
 struct HaManager {

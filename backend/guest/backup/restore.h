@@ -25,9 +25,9 @@ typedef struct GuestRestore {
     /* Names of the VM disks to restore; empty: all. A new VM gets only these; an existing one
      * keeps its other disks and its definition. */
     WireStrings disks;
-    gboolean same_macs; /* a new guest keeps the MAC addresses of the source */
-    gboolean old_settings, as_0_2, returns; /* see guest/parts.h */
-    gboolean plan;      /* stop after admit() and make(), which only check */
+    gboolean same_macs;             /* a new guest keeps the MAC addresses of the source */
+    gboolean old_settings, returns; /* see guest/parts.h */
+    gboolean plan;                  /* stop after admit() and make(), which only check */
     gboolean trusted;   /* allow a guest definition that makes the node run programs */
     gboolean salvage;   /* continue past damaged data */
     gboolean discards;  /* the caller deletes the replaced disks, and reports that */

@@ -608,15 +608,3 @@ gboolean guest_spec_check(const GuestSpec *spec, const GuestSpec *old, GError **
                                   error);
     return TRUE;
 }
-
-const char *guest_spec_find_setting_that_needs_hook(const GuestSpec *spec)
-{
-    for (const GuestDeviceSpec *device = spec->devices; device; device = device->next)
-        if (device->mode)
-            return "devices' owner and mode";
-
-    for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
-        if (nic->trunks && spec->kind == GUEST_KIND_VM)
-            return "trunks";
-    return spec->hookscript ? "hookscript" : NULL;
-}

@@ -18,7 +18,3 @@ gboolean guest_spec_check(const GuestSpec *spec, const GuestSpec *old, GError **
  * seed, or a disk with the same volume; always on the same bus or mount point. */
 const GuestDiskSpec *guest_spec_find_disk_in_old_spec(const GuestSpec *old,
                                                       const GuestDiskSpec *disk);
-
-/* Describes a setting of the guest that libvirt and LXC store but only Gantry (since 0.2.0)
- * applies. Returns NULL if there is none. */
-const char *guest_spec_find_setting_that_needs_hook(const GuestSpec *spec);

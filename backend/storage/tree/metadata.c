@@ -117,14 +117,6 @@ gboolean dir_tree_any_inode_has_attr(const json_t *extras, const char *key)
     return FALSE;
 }
 
-gboolean dir_tree_any_file_has_inode_flags(const json_t *extras)
-{
-    JSON_EACH (extra, extras)
-        if (wire_get_integer(extra, "flags", 0) & FLAGS)
-            return TRUE;
-    return FALSE;
-}
-
 /* ---- applying to the target ---- */
 
 /* Opens name in directory, and closes directory. Opens only regular files and directories. If

@@ -24,8 +24,6 @@ json_t *dir_tree_read_inode_attrs(const char *top, const Job *job, GError **erro
 /* Returns whether any entry from dir_tree_read_inode_attrs() has the flag `key`, e.g.
  * "subvolume". */
 gboolean dir_tree_any_inode_has_attr(const json_t *extras, const char *key);
-/* Returns whether any entry has inode flags that the target file system must support. */
-gboolean dir_tree_any_file_has_inode_flags(const json_t *extras);
 
 /* Creates the paths in `extras` that must exist before the file copy. Keeps existing ones. */
 gboolean dir_tree_precreate_btrfs_inodes(const char *top, const json_t *extras, GError **error);

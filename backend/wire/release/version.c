@@ -1,25 +1,9 @@
 #include "backend/wire/release/version.h"
 
 #include "backend/base/error.h"
-#include "backend/wire/release/features.h"
 #include "config.h"
 
 #include <string.h>
-
-const char *feature_get_release(Feature feature)
-{
-    static const char *const releases[] = {
-#define FEATURE(name, release, ...) release,
-#define INTERNAL(name, release)     release,
-#include "backend/wire/release/features.inc"
-    };
-    return releases[feature];
-}
-
-gboolean feature_is_in_release(Feature feature, const char *version)
-{
-    return version && strverscmp(version, feature_get_release(feature)) >= 0;
-}
 
 gboolean wire_version_is_older(const char *version)
 {

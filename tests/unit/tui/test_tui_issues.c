@@ -1,7 +1,6 @@
 /* The list of issues, the sentences that their remedies and the palette use, and the firewall's
  * form. */
 #include "backend/doctor/check.h"
-#include "backend/doctor/kinds.h"
 #include "backend/doctor/problem.h"
 #include "backend/wire/message.h"
 #include "backend/wire/remedy.h"
@@ -207,27 +206,6 @@ static void test_hung_agent(void)
     g_autoptr(json_t) issues = issues_collect(model, &(IssueContext){0}, NULL);
     g_autofree char *lines = describe_columns(issues);
     g_assert_cmpstr(lines, ==, "node3|agent does not answer|\n");
-}
-
-static void assert_has_short_cause(const char *key)
-{
-    const char *cause = problem_kind_find(key)->cause;
-    if (!cause || strlen(cause) > 28)
-        g_test_fail_printf("%s needs a short cause in kinds.c", key);
-}
-
-static void test_checks_have_causes(void)
-{
-    const Check *const tables[] = {doctor_checks_alarms, doctor_checks_cluster,
-                                   doctor_checks_guests, doctor_checks_machine};
-    for (size_t i = 0; i < G_N_ELEMENTS(tables); i++) {
-        for (const Check *check = tables[i]; check->name; check++) {
-            g_autofree char *own = g_strconcat("check/", check->name, ":a@node1", NULL);
-            SPLIT_EACH (key, check->judge ? own : check->alarms, " ")
-                if (!g_str_equal(key, "guest/")) /* it has several kinds */
-                    assert_has_short_cause(key);
-        }
-    }
 }
 
 /* Returns the rows of problem.list that node1 has for a start that failed at time 1000. */
@@ -450,35 +428,32 @@ static void test_remedies_of_errors_run_nothing(void)
 /* Each check's call opens what its command does when it is typed. */
 static void test_remedies_of_checks(void)
 {
-    const Check *const tables[] = {doctor_checks_alarms, doctor_checks_cluster,
-                                   doctor_checks_guests, doctor_checks_machine};
     g_autoptr(Model) model = make_cluster();
 
-    for (size_t i = 0; i < G_N_ELEMENTS(tables); i++) {
-        for (const Check *check = tables[i]; check->name; check++) {
-            if (!check->call)
-                continue;
+    for (ProblemType type = PROBLEM_NONE; type < PROBLEM_TYPE_COUNT; type++) {
+        const ProblemKind *kind = problem_kind_get(type);
+        if (!kind->call)
+            continue;
 
-            const bool of_guest = g_strv_contains(check->call, "guest");
-            g_autoptr(json_t) findings = json_array();
-            DoctorCheckup checkup = {.node = "node1", .check = check, .findings = findings};
-            const json_t *finding =
-                doctor_add_finding(&checkup, WARNING, of_guest ? "vm/100" : "node2", "text");
-            g_autoptr(CommandLine) called =
-                remedy_resolve(model, json_object_get(finding, REMEDY_MEMBER), NULL);
-            g_test_message("%s", check->name);
-            g_assert_nonnull(called);
+        const bool of_guest = g_strv_contains(kind->call, "guest");
+        g_autoptr(json_t) findings = json_array();
+        DoctorCheckup checkup = {.node = "node1", .kind = kind, .findings = findings};
+        const json_t *finding =
+            doctor_add_finding(&checkup, WARNING, of_guest ? "vm/100" : "node2", "text");
+        g_autoptr(CommandLine) called =
+            remedy_resolve(model, json_object_get(finding, REMEDY_MEMBER), NULL);
+        g_test_message("%s", kind->code);
+        g_assert_nonnull(called);
 
-            g_autoptr(CommandLine) typed =
-                command_line_parse(model, wire_get_string(finding, "command", ""), NULL);
-            if (!typed)
-                continue;
-            g_assert_true(called->action == typed->action);
-            g_assert_true(called->view == typed->view);
-            g_assert_true(typed->view || json_equal(called->params, typed->params));
-            g_assert_cmpmem(called->targets->pdata, called->targets->len * sizeof(gpointer),
-                            typed->targets->pdata, typed->targets->len * sizeof(gpointer));
-        }
+        g_autoptr(CommandLine) typed =
+            command_line_parse(model, wire_get_string(finding, "command", ""), NULL);
+        if (!typed)
+            continue;
+        g_assert_true(called->action == typed->action);
+        g_assert_true(called->view == typed->view);
+        g_assert_true(typed->view || json_equal(called->params, typed->params));
+        g_assert_cmpmem(called->targets->pdata, called->targets->len * sizeof(gpointer),
+                        typed->targets->pdata, typed->targets->len * sizeof(gpointer));
     }
 }
 
@@ -544,7 +519,6 @@ int main(int argc, char **argv)
     g_test_add_func("/tui-issues/isolated-node", test_isolated_node);
     g_test_add_func("/tui-issues/ordered-downtime", test_ordered_downtime);
     g_test_add_func("/tui-issues/listed", test_listed_problems);
-    g_test_add_func("/tui-issues/causes", test_checks_have_causes);
     g_test_add_func("/tui-issues/planted-commands", test_planted_commands);
     g_test_add_func("/issues/codes", test_codes_decide);
     g_test_add_func("/remedies/resolved", test_remedies);
