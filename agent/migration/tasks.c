@@ -1,6 +1,7 @@
 /* migration/tasks - the tasks that move guests: guest.migrate and guest.plan
  * (outgoing/outgoing.h), and migration.receive (incoming/incoming.h). */
 #include "agent/agent.h"
+#include "agent/cluster/nodes.h"
 #include "agent/cluster/settings/settings.h"
 #include "agent/guest/inventory/task_target.h"
 #include "agent/guest/lifecycle/orphans.h"
@@ -16,6 +17,7 @@
 #include "backend/base/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
+#include "backend/wire/release/version.h"
 
 enum {
     THROUGHPUT_TASKS = 200,
@@ -43,6 +45,17 @@ static double measured_throughput(const TaskStart *start, const GuestMigratePara
     return 0;
 }
 
+static gboolean check_release_of_target(const Store *store, const char *node, GError **error)
+{
+    g_autoptr(json_t) record = cluster_nodes_read_document(store, node);
+    const char *version = wire_get_string(record, "agent", NULL);
+    if (wire_version_is_too_old(version))
+        return wire_fail_field(error, WIRE_ERROR_STATE, "node",
+                               "%s runs Gantry %s, and takes no guests until it is upgraded",
+                               node, version);
+    return TRUE;
+}
+
 static gboolean check_migration(TaskStart *start, GError **error)
 {
     const Guest *guest = guest_of_task(start);
@@ -51,6 +64,8 @@ static gboolean check_migration(TaskStart *start, GError **error)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "node", "%s %s is on %s already",
                                guest->id, guest->summary->name, params.node);
     if (!guest_check_action_allowed(guest, GUEST_ACTION_MIGRATE, error))
+        return FALSE;
+    if (!check_release_of_target(start->agent->store, params.node, error))
         return FALSE;
 
     /* Skip the placement check if another node asks: its request is one step of a larger plan

@@ -21,6 +21,7 @@ import bucket  # noqa: E402
 import files  # noqa: E402
 import lost_nodes  # noqa: E402
 import old_compat  # noqa: E402
+import release_step  # noqa: E402
 import second_site  # noqa: E402
 from answers import NODES, Exceptions, ask, missing, must  # noqa: E402
 
@@ -290,5 +291,5 @@ def cases_of(part, record, function):
 lib.run_cases([*cases_of("data", "answers", open_data), *cases_of("bucket", "bucket", bucket.check),
                *cases_of("second_site", "second_site", second_site.check),
                *cases_of("lost_nodes", "lost_nodes", lost_nodes.check),
-               in_own_lab("old_compat", old_compat.check), in_own_lab("later_release", later_release),
-               installer_answers], nodes=0)
+               in_own_lab("old_compat", old_compat.check), in_own_lab("release_step", release_step.check),
+               in_own_lab("later_release", later_release), installer_answers], nodes=0)
