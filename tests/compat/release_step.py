@@ -14,8 +14,9 @@ RELABEL = """set -e; build=$(readlink -f /opt/gantry/build); mkdir -p /srv/local
     ln -s $build/tui /srv/local/other; ln -s $build/agent/proxmox /srv/local/other/agent
     LC_ALL=C sed -z "/LIBVIRT/!s/$1$/$2/" $build/agent/gantryd >/srv/local/other/agent/gantryd
     chmod 755 /srv/local/other/agent/gantryd"""
+# The status is the one that dpkg gives a package before it runs its preinst.
 PREINST = """mkdir -p /run/dpkg/updates
-    printf '%s\\n' 'Package: gantry-agent' 'Status: install ok installed' "Version: $1" >/run/dpkg/status
+    printf '%s\\n' 'Package: gantry-agent' 'Status: install reinstreq half-installed' "Version: $1" >/run/dpkg/status
     DPKG_ADMINDIR=/run/dpkg sh /opt/gantry/src/debian/gantry.preinst upgrade $1"""
 
 
