@@ -112,9 +112,7 @@ static void update_lease_alarm(HaLeaseDurationTracker *time, const json_t *answe
 
     const char *reason = "another node does not allow a longer lease. Set the lease with "
                          "'gantry cluster settings ha_lease=SECONDS'";
-    if (!reply.given.lease)
-        reason = "its keeper is of an older version. Restart gantry-keeper.service";
-    else if (reply.pinned)
+    if (reply.pinned)
         reason = "its watchdog refuses that timeout. Choose another lease";
     alarms_raise(agent->alarms, EVENT_WARNING, PROBLEM_HA_LEASE, NULL, agent->node,
                  "the HA lease of %s is %d s, not %d s: %s", agent->node, (int)held,

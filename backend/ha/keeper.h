@@ -18,10 +18,9 @@
  * ignore unknown keys. Times are microseconds of CLOCK_BOOTTIME unless stated otherwise. A
  * request has any of
  *
- *    members   {"version","own","port","authkey","lease","longest","watchdog","pair",
- *              "nodes":[{"id","name","addresses":[...]}]}: cluster settings; times in seconds
- *    lease     {"wanted","usual","allowed","before"}: LeaseTimes, in seconds. Overrides
- *              lease and longest in members
+ *    members   {"version","own","port","authkey","watchdog","pair",
+ *              "nodes":[{"id","name","addresses":[...]}]}: cluster settings
+ *    lease     {"wanted","usual","allowed","before"}: LeaseTimes, in seconds
  *    guests    [{"native","kind","session","runs","stray"}]: guests that may have processes
  *              here. session: the session of the claim, or 0. When runs changes, the keeper
  *              looks up the cgroup. A stray runs here but belongs elsewhere, and is killed
