@@ -248,7 +248,8 @@ static void on_rivals_known(const GError *refusal, gpointer request)
         request_reply_with_result(request, json_object());
 }
 
-/* A site restores a guest over its original, and plans that while the original is still held. */
+/* A site restores a guest over its original, and plans that while the original is still held.
+ */
 static SiteHold weakest_hold_that_counts(const GuestMayRunParams *params)
 {
     if (!params->restores)

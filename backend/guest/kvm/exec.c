@@ -9,8 +9,8 @@
 
 #include "backend/guest/kvm/kvm.h"
 #include "backend/wire/foreign.h"
-#include "backend/wire/values/frames.h"
 #include "backend/wire/message.h"
+#include "backend/wire/values/frames.h"
 
 #include <libvirt/libvirt-qemu.h>
 #include <poll.h>

@@ -42,8 +42,7 @@ static gboolean confirm_removal(const CommandContext *cmd, GError **error)
         return FALSE;
 
     command_print_reply_warnings(preview);
-    const gboolean takes_name =
-        !wire_version_is_older(connection_peer(connection)->agent);
+    const gboolean takes_name = !wire_version_is_older(connection_peer(connection)->agent);
     if (takes_name && json_array_size(json_object_get(preview, "warnings")) > 0)
         return command_confirm_by_typing_name(cmd, error);
 

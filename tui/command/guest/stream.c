@@ -82,8 +82,7 @@ gboolean command_exec(const CommandContext *cmd, GError **error)
 
     const TerminalOptions options = {
         .no_input = exec_arguments(cmd->params).no_input,
-        .framed =
-            !wire_version_is_older(connection_peer(connection)->agent)};
+        .framed = !wire_version_is_older(connection_peer(connection)->agent)};
     if (options.framed)
         wire_set_boolean(cmd->params, "framed", TRUE);
 
