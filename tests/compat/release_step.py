@@ -10,7 +10,7 @@ from answers import ask, must
 from lib import becomes, holds, same
 
 OLD = "0.4.0"
-RELABEL = """set -e; build=$(readlink -f /opt/gantry/build); mkdir -p /srv/local/other/agent
+RELABEL = """set -e; build=$(readlink -f /opt/gantry/build); rm -rf /srv/local/other; mkdir -p /srv/local/other/agent
     ln -s $build/tui /srv/local/other; ln -s $build/agent/proxmox /srv/local/other/agent
     LC_ALL=C sed -z "/LIBVIRT/!s/$1$/$2/" $build/agent/gantryd >/srv/local/other/agent/gantryd
     chmod 755 /srv/local/other/agent/gantryd"""
@@ -42,6 +42,15 @@ def check(lab):
     same("and nothing has changed", 1, len(must(lab, "cluster status")["nodes"]))
 
     run_build(lab, today)
+    for node in ("node1", "node2"):
+        must(lab, f"-H {node} guest create vm {node}-vm --disk 0 --memory 32M --bridge none")
+    lab.sh(RELABEL, version, releases.VERSION, node="node2")
+    run_build(lab, "/srv/local/other")
+    holds("nor can the previous release, if it must renumber a guest", "lose track of their backups",
+          ask(lab, "cluster join node2 --yes")[2])
+
+    run_build(lab, today)
+    lab.sh(RELABEL, version, OLD, node="node2")
     must(lab, "cluster join node2 --yes")
     lib.succeeds("a member's package upgrades from the previous release", upgrade_package(lab, releases.VERSION))
     lib.fails("but not from an older one", upgrade_package(lab, OLD))

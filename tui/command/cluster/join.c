@@ -271,6 +271,11 @@ static gboolean inspect_joiner(Join *join, Connection *connection, GError **erro
                 "with 'gantry guest take'.",
                 WIRE_OR(known, id, ""), WIRE_OR(known, name, ""), joiner->name);
     joiner->changes = guest_numbers_plan_renumbering(join->taken, joiner->guests);
+    if (joiner->changes->len > 0 && wire_version_is_older(connection_peer(connection)->agent))
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s cannot join yet: its guests get new numbers, and with Gantry %s "
+                         "they would lose track of their backups. Upgrade it first",
+                         joiner->name, connection_peer(connection)->agent);
 
     if (!choose_link_addresses(join, joiner, interfaces, error))
         return FALSE;
