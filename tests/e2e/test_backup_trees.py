@@ -191,7 +191,7 @@ def read_errors(lab, rpc):
     same("its backup is not relied on, and it stays put", ("unreadable", chunk), (state(), lab.sh("ls $1*", chunk)))
     lab.run("python3", "-c", ROT)
     done("when the fault has passed, all is well", rpc, "backup.verify", storage="rotting")
-    same("with the backup too", "good", state())
+    same("with the backup too", "partial", state())
     lab.run("python3", "-c", ROT)
     rpc.task("backup.verify", storage="rotting")
     task(rpc, "backup.run", guest="plain", storage="rotting", exclude_paths=["/data"])

@@ -81,8 +81,9 @@ def copied_and_removed_by_hand(lab):
     lab("guest", "node2", "ct", "box")
     lab.run("cp", "-a", "/var/lib/lxc/box", "/var/lib/lxc/copy", node="node2")
     lib.until(lambda: owner.guest("copy") and states(), "the copy is a guest")
-    lib.holds("its start warns of the common root", "/var/lib/lxc/box/rootfs",
-              lab.try_run("gantry", "guest", "start", "copy").stderr)
+    lab.run("gantry", "guest", "start", "copy")
+    lib.holds("the other does not start on their common root", "/var/lib/lxc/box/rootfs",
+              lab.try_run("gantry", "guest", "start", "box").stderr)
 
     lab.run("gantry", "guest", "stop", "copy")
     lab.run("rm", "-r", "/var/lib/lxc/copy", node="node2")
