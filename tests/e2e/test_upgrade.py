@@ -16,7 +16,8 @@ from terminal import Terminal
 
 CHANGELOG = pathlib.Path(lib.HERE, "../../CHANGELOG.md")
 # A command of the old manual that fails now, and the words with which the changelog gives its step.
-STEPS = {"--compat": "The setting `compat` is gone"}
+STEPS = {"cluster settings has no option --compat": "The setting `compat` is gone",
+         "gantry backup key-remove main": "`backup key-remove NAME` needs `--confirm NAME`"}
 NODES = ["node1", "node2", "node3"]
 VM = """
 qemu-img create -q -f qcow2 "$2/$1.qcow2" 8M
@@ -227,7 +228,7 @@ def old_manual(_lab):
 
     check("it has run the pages", len(results) > 100, results)
     for failed, what, details in results:
-        step = next((words for command, words in STEPS.items() if command in what), None)
+        step = next((words for command, words in STEPS.items() if command in what + details), None)
         check(what, not failed or (step and step in " ".join(CHANGELOG.read_text().split())), details)
 
 
