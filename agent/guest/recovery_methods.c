@@ -248,13 +248,11 @@ static void on_rivals_known(const GError *refusal, gpointer request)
         request_reply_with_result(request, json_object());
 }
 
-/* A site restores a guest over its original, and plans that while the original is still held.
- */
+/* A site's live restore over an original is planned while that is still held, and starts the VM
+ * while it is arriving. Requests to start such a guest are refused before they become tasks. */
 static SiteHold weakest_hold_that_counts(const GuestMayRunParams *params)
 {
-    if (!params->restores)
-        return SITE_HOLD_ARRIVING;
-    return params->plan ? SITE_HOLD_FOREIGN : SITE_HOLD_LEAVING;
+    return params->restores && params->plan ? SITE_HOLD_FOREIGN : SITE_HOLD_LEAVING;
 }
 
 static void serve_may_run(Request *request)

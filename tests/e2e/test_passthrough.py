@@ -140,7 +140,7 @@ def host_disk(lab, rpc):
     unchanged("and nothing pending", rpc, "other")
     stop(rpc, "web")
     done("a rollback gives the disk back", rpc, "guest.rollback", guest="web", snapshot="s")
-    refused("so the first cannot start", "busy", "the running vm other has", rpc, "guest.start", guest="web")
+    refused("so the first cannot start", "state", "both write to", rpc, "guest.start", guest="web")
     stop(rpc, "other")
     holds("a disk that is not mapped does not migrate", "a device of this node is passed through",
           obstacles(lab, "other", "--with-disks"))

@@ -141,6 +141,12 @@ def running_vm_returns(lab):
         plan = paris.hand_over("db", plan=True)
         check("the hold of its original is no obstacle to a running VM's return", plan["state"] == "done", plan)
 
+        paris.lose_power()
+        ended = berlin.recover()
+        check("and its live restore over the original starts it",
+              ended["state"] == "done" and berlin.actual_state("db") == "running", ended)
+        paris.power_on()
+
 
 def data_in_no_backup(lab):
     berlin, paris = lab.berlin, lab.paris
