@@ -31,6 +31,12 @@ static void report_progress(const Action *action, guint ended)
     job_report_progress(action->job, 100.0 * ended / action->runs->len, count);
 }
 
+/* Nothing was tried on it, so its shortfall says nothing about the next target. */
+static gboolean was_skipped(const TargetRun *run)
+{
+    return guest_update_result(run->result).skipped;
+}
+
 static void act_if_due(Action *action, TargetRun *run)
 {
     const ActionPace *pace = action->pace;
@@ -43,7 +49,7 @@ static void act_if_due(Action *action, TargetRun *run)
         return;
 
     target_act(run);
-    if (pace->in_turn && run->error)
+    if (pace->in_turn && run->error && !was_skipped(run))
         action->failed = run->target.name;
 }
 

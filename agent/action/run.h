@@ -28,7 +28,8 @@ gboolean action_run(const TaskRequest *request, const Job *job, const json_t *ta
 
 typedef struct {
     guint parallel;
-    /* One at a time, and none after one has failed. Those left have WIRE_ERROR_CANCELLED. */
+    /* One at a time, and none after one has failed, unless its result says `skipped`. Those
+     * left have WIRE_ERROR_CANCELLED. */
     gboolean in_turn;
     guint busy; /* seconds for which a call waits if another task holds its guest */
     /* Asked before each target, whose error it sets. May be NULL. */

@@ -197,6 +197,9 @@ KIND(BAD_UPDATE, "bad-update", "bad-update/*", "unhealthy since its update",
      "undo the update", .command = "gantry guest update {object} --undo",
      .call = CALL("undo.run", "of", "{object}", "method", "guest.update", "node", "{node}"),
      .follows = "oom:{object}@{node} restarting:{object}")
+KIND(UNPATCHED, "unpatched", "unpatched", "guests lack security updates", "update them",
+     .about = ABOUT_CLUSTER, .scope = PROBLEM_OF_CLUSTER, .command = "gantry guest updates",
+     .call = CALL("guest.updates"))
 KIND(OOM, "oom", "oom/*", "out of memory", "give it more memory", .was_alarm = TRUE)
 KIND(OOM_INNER, "oom-inner", "oom-inner/*", "a service is out of memory",
      "raise its limit inside")

@@ -12,6 +12,7 @@ enum {
     SPARE_KIB = 16 << 10,
     KERNEL_KIB = 100 << 10,         /* with its initramfs */
     ANSWER_SECONDS = 8 * 24 * 3600, /* a weekly schedule keeps it fresh */
+    OVERDUE_SECONDS = 156 * 3600,   /* a week, by two runs of such a schedule */
     CLOCK_SECONDS = 3600,
 };
 
@@ -19,41 +20,73 @@ enum {
 
 /* ---- the package managers ---- */
 
-/* needrestart would restart the unit in which apt runs. */
+/* needrestart would restart the unit in which apt runs; the facts find old libraries instead.
+ * ucf needs no variable, and with UCF_FORCE_CONFFOLD it keeps unchanged files too. */
 #define UNATTENDED                                                                             \
     "export DEBIAN_FRONTEND=noninteractive APT_LISTCHANGES_FRONTEND=none "                     \
-    "APT_LISTBUGS_FRONTEND=none UCF_FORCE_CONFFOLD=1 NEEDRESTART_MODE=l; "
+    "APT_LISTBUGS_FRONTEND=none NEEDRESTART_MODE=l; "
 #define CONFIGURE "dpkg --force-confdef --force-confold --configure -a"
+
+/* `dpkg --audit` also reports harmless faults, such as a package without checksums. */
+#define APT_FACTS                                                                              \
+    "if dpkg-query -W -f '${db:Status-Abbrev}\\n' | grep -qE '^.[HUFWt]|^..R'; then "          \
+    "echo unsound; grep -q \":$(stat -c %i /var/lib/dpkg/lock-frontend) \" /proc/locks && "    \
+    "echo installing; fi; "                                                                    \
+    "[ -e /run/reboot-required ] && { grep . /run/reboot-required.pkgs || echo unnamed; } | "  \
+    "sed 's/^linux-.*/kernel/; s/^/reboot /'; "                                                \
+    "find /boot -name 'vmlinuz-*' -newerct \"@$(sed -n 's/^btime //p' /proc/stat)\" "          \
+    "-printf 'reboot kernel\\n'"
+
+/* apt exits with 0 without a mirror. Before 2.1.16 it ignores the option, and warns. */
+#define APT_REFRESH                                                                            \
+    "said=$(apt-get -q -o APT::Update::Error-Mode=any update 2>&1); status=$?; "               \
+    "printf '%s\\n' \"$said\" | grep -vE '^(Hit|Get|Ign):|^Reading '; "                        \
+    "[ $status = 0 ] || exit 1; "                                                              \
+    "case $said in *'W: Failed to fetch'* | *'W: Some index'*) exit 1;; esac; "                \
+    "apt-get indextargets | grep -q . || { echo 'it has no sources'; exit 1; }"
+
+/* The plan names only the newest version's archive, which hides a security update below it. */
+#define APT_SURVEY                                                                             \
+    "plan=$(apt-get -s dist-upgrade) || exit; printf '%s\\n' \"$plan\"; "                      \
+    "new=$(printf '%s\\n' \"$plan\" | "                                                        \
+    "sed -n 's/^Inst \\([^ ]*\\) [^(]*(\\([^ ]*\\).*/\\1=\\2/p'); "                            \
+    "[ -n \"$new\" ] || exit 0; names=$(printf '%s\\n' \"$new\" | cut -d= -f1); "              \
+    "apt-cache show $new | awk '/^Installed-Size:/ { print \"adds\", $2 } "                    \
+    "/^Size:/ { print \"fetches\", int($2 / 1024) }'; "                                        \
+    "dpkg-query -W -f 'frees ${Installed-Size}\\n' $names 2>/dev/null; "                       \
+    "apt-cache madison $names | grep -e '-security.*Packages$' | "                             \
+    "while read -r name _ fixed _; do "                                                        \
+    "old=$(dpkg-query -W -f '${Version}\\n' $name 2>/dev/null | head -n 1); "                  \
+    "dpkg --compare-versions \"$old\" lt-nl $fixed && echo security $name; done"
+
+/* After an interrupted dpkg, apt downloads nothing until the installation has repaired that.
+ * Only the check takes dpkg's lock. A downgrade is what a pin in the guest asks for. */
+#define APT_DOWNLOAD                                                                           \
+    "ls /var/lib/dpkg/updates | grep -q . || "                                                 \
+    "{ apt-get -qy --allow-downgrades -d dist-upgrade && apt-get -q check; }"
+
+/* apt can wait for dpkg's lock, but not for that of its downloads. Its output goes to a file,
+ * since a daemon that a package starts would keep a pipe open. */
+#define APT_INSTALL                                                                            \
+    "said=${0%/*}/said; for try in $(seq 200); do " CONFIGURE "; "                             \
+    "apt-get -qy --allow-downgrades -o Dpkg::Use-Pty=0 -o APT::Get::Remove=$may_remove "       \
+    "-o APT::Keep-Downloaded-Packages=false -o Dpkg::Options::=--force-confdef "               \
+    "-o Dpkg::Options::=--force-confold dist-upgrade >$said 2>&1; status=$?; "                 \
+    "grep -q '^E: Could not get lock' $said || break; sleep 3; done; cat $said; "              \
+    "[ $status = 0 ] || { " CONFIGURE "; exit 1; }; "                                          \
+    "find /etc -name '*.ucf-dist' -cnewer $0 | "                                               \
+    "sed \"s/\\(.*\\).ucf-dist$/Configuration file '\\1'/\""
 
 static const PackageManager managers[] = {
     {.program = "apt-get",
-     .facts = "dpkg --audit | grep -q . && echo unsound; "
-              "[ -e /run/reboot-required ] && "
-              "{ grep . /run/reboot-required.pkgs || echo unnamed; } | "
-              "sed 's/^linux-.*/kernel/; s/^/reboot /'; "
-              "find /boot -name 'vmlinuz-*' -newerct \"@$(sed -n 's/^btime //p' /proc/stat)\" "
-              "-printf 'reboot kernel\\n'",
-     /* apt exits with 0 without a mirror. Before 2.1.16 it ignores the option, and warns. */
-     .refresh = "said=$(apt-get -q -o APT::Update::Error-Mode=any update 2>&1); status=$?; "
-                "printf '%s\\n' \"$said\"; [ $status = 0 ] || exit 1; "
-                "case $said in *'W: Failed to fetch'* | *'W: Some index'*) exit 1;; esac; "
-                "apt-get indextargets | grep -q . || { echo 'it has no sources'; exit 1; }",
-     .survey = "plan=$(apt-get -s dist-upgrade) || exit; printf '%s\\n' \"$plan\"; "
-               "new=$(printf '%s\\n' \"$plan\" | "
-               "sed -n 's/^Inst \\([^ ]*\\) [^(]*(\\([^ ]*\\).*/\\1=\\2/p'); "
-               "[ -n \"$new\" ] || exit 0; "
-               "apt-cache show $new | awk '/^Installed-Size:/ { print \"adds\", $2 } "
-               "/^Size:/ { print \"fetches\", int($2 / 1024) }'; "
-               "dpkg-query -W -f 'frees ${Installed-Size}\\n' "
-               "$(printf '%s\\n' \"$new\" | cut -d= -f1) 2>/dev/null",
-     /* Only the check takes dpkg's lock. */
-     .download = UNATTENDED "apt-get -qy -d dist-upgrade && apt-get -q check",
-     .install = UNATTENDED CONFIGURE
-     "; apt-get -qy -o DPkg::Lock::Timeout=600 -o Dpkg::Use-Pty=0 "
-     "-o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold dist-upgrade || "
-     "{ " CONFIGURE "; exit 1; }",
+     .facts = APT_FACTS,
+     .refresh = APT_REFRESH,
+     .survey = APT_SURVEY,
+     .download = UNATTENDED APT_DOWNLOAD,
+     .install = UNATTENDED APT_INSTALL,
+     .repair = "dpkg --configure -a",
      .parse_pending = packages_parse_pending,
-     .kept = "^Configuration file '(.*)'$",
+     .kept = "^Configuration file '([^']*)'(?: \\(actually .*)?$",
      .locked = "^E: Could not get lock"},
 };
 
@@ -131,7 +164,9 @@ GStrv guest_system_build_facts_command(void)
         "awk -F= '/^Id=/ {i = $2} /^NR/ {n = $2} i && n != \"\" {print \"restarts\", i \":\" "
         "n; "
         "i = n = \"\"} !NF {i = n = \"\"}'; elif [ \"$(cat /proc/1/comm)\" = systemd ]; then "
-        "echo state starting; fi; ");
+        "echo state starting; fi; "
+        "grep -qE ' /(usr/)?lib[^ ]*[.]so[^ ]* [(]deleted[)]$' /proc/[0-9]*/maps && "
+        "echo reboot library; ");
 
     for (size_t i = 0; i < G_N_ELEMENTS(managers); i++)
         g_string_append_printf(script,
@@ -148,7 +183,10 @@ json_t *guest_system_parse_facts(const char *output, gboolean has_own_kernel)
     g_autofree char *manager = find_first("^manager ([a-z0-9-]{1,32})$", output);
     g_autofree char *boot = find_first("^boot ([a-z0-9-]{1,64})$", output);
     g_autoptr(json_t) failed = find_names("^failed (\\S+)", output);
-    g_autoptr(json_t) restarts = find_names("^restarts (\\S+:(?:[2-9]|[1-9][0-9]+))$", output);
+
+    /* A getty is restarted at each logout. */
+    g_autoptr(json_t) restarts =
+        find_names("^restarts (?!\\S*getty)(\\S+:[1-9][0-9]*)$", output);
 
     /* systemd says nothing, or "offline", until it listens. */
     const SystemFacts facts = {
@@ -156,6 +194,7 @@ json_t *guest_system_parse_facts(const char *output, gboolean has_own_kernel)
         .manager = manager,
         .boot = boot,
         .is_booting = has_line("^state( initializing| starting| stopping| offline)?$", output),
+        .is_installing = has_line("^installing$", output),
         .is_unsound = has_line("^unsound$", output),
         .needs_reboot = has_line(has_own_kernel ? "^reboot " : "^reboot (?!kernel$)", output),
         .failed = wire_strings_from_json(failed),
@@ -163,13 +202,23 @@ json_t *guest_system_parse_facts(const char *output, gboolean has_own_kernel)
     return system_facts_json(&facts);
 }
 
+gint64 guest_system_count_restarts(const SystemFacts *facts, const char *unit)
+{
+    g_autofree char *prefix = g_strconcat(unit, ":", NULL);
+    STRINGS_EACH (count, facts->restarts)
+        if (g_str_has_prefix(count, prefix))
+            return g_ascii_strtoll(count + strlen(prefix), NULL, 10);
+    return 0;
+}
+
 /* ---- long scripts ---- */
 
 /* The script holds the lock while it runs. A second start of it finds `begun`, and ends. /run
- * is in memory, so a full disk loses no result. */
+ * is in memory, so a full disk loses no result. The subshell outlives the unit's main process,
+ * which systemd ends when any of the others is killed for lack of memory. */
 #define WORKER                                                                                 \
-    ENVIRONMENT "cd \"${0%%/*}\" || exit 0; exec 9>>lock; flock 9; mkdir begun || exit 0; "    \
-                "umask 022; (cd /; %s) </dev/null >log 2>&1 9>&-; echo $? >status; exit 0"
+    ENVIRONMENT "(cd \"${0%%/*}\" || exit; exec 9>>lock; flock 9; mkdir begun || exit; "       \
+                "umask 022; (cd /; %s) </dev/null >log 2>&1 9>&-; echo $? >status); exit 0"
 
 /* systemd ends all processes of the guest agent's unit when it restarts that. */
 #define STARTER                                                                                \
@@ -208,6 +257,12 @@ DetachedState guest_system_parse_detached(const char *output, const char **log)
     return end && g_str_has_prefix(output, "ended") ? DETACHED_FAILED : DETACHED_UNKNOWN;
 }
 
+char *guest_system_build_install_script(const PackageManager *manager, gboolean may_remove)
+{
+    return g_strdup_printf("may_remove=%s; %s", may_remove ? "true" : "false",
+                           manager->install);
+}
+
 gboolean guest_system_is_locked(const PackageManager *manager, const char *log)
 {
     return has_line(manager->locked, log);
@@ -219,6 +274,9 @@ const char *guest_system_explain_failure(const PackageManager *manager, const ch
         return "another program in it holds the lock of its packages: wait for that to end";
     if (has_line("No space left|Disk quota exceeded|enough free space", log))
         return "its disk is full: free some space, or enlarge the disk";
+    if (has_line("^E: Repository .* changed its ", log))
+        return "one of its sources has changed its name: if that is right, run 'apt-get update "
+               "--allow-releaseinfo-change' in it";
     if (has_line("^it has no sources$", log))
         return "it has no sources of packages: give it a mirror";
     if (has_line("Failed to fetch|Release file|is not signed", log))
@@ -290,11 +348,26 @@ static void add_packages(json_t *packages, const json_t *all, gboolean security)
     }
 }
 
+/* Marks the packages that the survey has named. Returns how many are security updates. */
+static gint64 mark_security_updates(const json_t *all, const char *log)
+{
+    g_autoptr(GPtrArray) named = find_all("^security (\\S+)$", log);
+    gint64 count = 0;
+    JSON_EACH (package, all) {
+        if (g_ptr_array_find_with_equal_func(named, package_change(package).package,
+                                             g_str_equal, NULL))
+            wire_set_boolean(package, "security", TRUE);
+        count += package_change(package).security;
+    }
+    return count;
+}
+
 json_t *guest_system_parse_survey(const PackageManager *manager, const char *log)
 {
     g_autofree char *text = g_utf8_make_valid(log, -1);
     g_autoptr(json_t) pending = manager->parse_pending(text);
     const json_t *all = json_object_get(pending, "packages");
+    const gint64 security = mark_security_updates(all, text);
 
     g_autoptr(json_t) packages = json_array();
     add_packages(packages, all, TRUE);
@@ -306,7 +379,7 @@ json_t *guest_system_parse_survey(const PackageManager *manager, const char *log
             add_name(removed, change.package);
 
     SystemSurvey survey = {.pending = (gint64)json_array_size(all),
-                           .security = wire_get_integer(pending, "security", 0),
+                           .security = security,
                            .held = (gint64)json_array_size(json_object_get(pending, "held")),
                            .packages = packages,
                            .removed = wire_strings_from_json(removed)};
@@ -345,6 +418,41 @@ void guest_updates_set_status(json_t *json, gint64 now)
         wire_set_string(json, "reason", item.error);
     else if (!item.checked)
         wire_set_string(json, "reason", "it has not been asked yet");
+}
+
+static gint64 find_time_since_pending(const PackageChange *change, const json_t *earlier)
+{
+    const json_t *known =
+        wire_array_find(guest_updates_item(earlier).packages, "package", change->package);
+    if (g_strcmp0(package_change(known).old, change->old) != 0)
+        return 0;
+    return wire_get_integer(known, "since", 0);
+}
+
+void guest_updates_date_packages(json_t *answer, const json_t *earlier)
+{
+    const GuestUpdatesItem item = guest_updates_item(answer);
+    gint64 oldest = G_MAXINT64;
+    JSON_EACH (package, item.packages) {
+        const PackageChange change = package_change(package);
+        if (!change.security)
+            continue;
+
+        const gint64 known = find_time_since_pending(&change, earlier);
+        const gint64 since = known ? known : item.checked;
+        wire_set_integer(package, "since", since);
+        oldest = MIN(oldest, since);
+    }
+
+    (void)json_object_del(answer, "security_since");
+    if (oldest != G_MAXINT64)
+        wire_set_integer(answer, "security_since", oldest);
+}
+
+gboolean guest_updates_are_overdue(const json_t *json)
+{
+    const GuestUpdatesItem item = guest_updates_item(json);
+    return item.security_since && item.checked - item.security_since >= OVERDUE_SECONDS;
 }
 
 char *guest_updates_format_count(const json_t *json)

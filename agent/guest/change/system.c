@@ -19,7 +19,7 @@
 enum {
     USUAL_TIMEOUT = 180,
     COMMAND_SECONDS = 50,
-    SILENCE_SECONDS = 900, /* a guest agent is down from its unpacking to its configuration */
+    SILENCE_SECONDS = 900, /* a guest agent may be down while it is updated */
     SCRIPT_SECONDS = 4 * 3600,
     AGAIN_US = 1000000,
     LOCK_AGAIN_US = 3000000,
@@ -62,14 +62,19 @@ static gboolean quote_last_lines(const char *output, GError **error)
 /* The cause may be in the words of the guest agent. */
 static void explain_silence(const GuestSystem *system, const GError *cause, GError **error)
 {
-    const char *reason = "it does not run commands";
-    if (system->driver->call_guest_agent && wire_error_code(cause) == WIRE_ERROR_STATE)
-        reason = "no guest agent is connected: install and start qemu-guest-agent in it";
-    else if (system->driver->call_guest_agent)
-        reason = "its guest agent runs no /bin/sh: that needs Linux, and guest-exec, which Red "
-                 "Hat's family turns off";
+    const WireErrorCode code = wire_error_code(cause);
+    const gboolean has_agent = system->driver->call_guest_agent != NULL;
 
-    wire_error_set(error, WIRE_ERROR_UNAVAILABLE, "%s", reason);
+    if (has_agent && code == WIRE_ERROR_STATE)
+        wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
+                       "no guest agent is connected: install and start qemu-guest-agent in it");
+    else if (has_agent && code == WIRE_ERROR_FAILED)
+        wire_error_set(error, WIRE_ERROR_STATE,
+                       "its guest agent runs no /bin/sh: that needs Linux, and guest-exec, "
+                       "which Red Hat's family turns off");
+    else
+        wire_error_set(error, WIRE_ERROR_UNAVAILABLE,
+                       "it does not answer commands: look at its console");
     (void)quote_last_lines(cause->message, error);
 }
 
@@ -140,16 +145,23 @@ static gboolean has_booted(GuestSystem *system, const char *old_boot)
         return FALSE;
 
     const SystemFacts facts = system_facts(system->facts);
-    return facts.manager && !facts.is_booting && g_strcmp0(facts.boot, old_boot) != 0;
+    if (facts.is_booting || facts.is_installing)
+        return FALSE;
+    return facts.manager && g_strcmp0(facts.boot, old_boot) != 0;
 }
 
 gboolean guest_system_await_boot(GuestSystem *system, const char *old_boot, GError **error)
 {
     Waiter waiter = waiter_with_retry_timeout(system->job, system->timeout, AGAIN_US);
     while (!has_booted(system, old_boot)) {
-        job_report_progress(system->job, -1, "waiting for it to boot");
+        const gboolean is_installing = system_facts(system->facts).is_installing;
+        job_report_progress(system->job, -1,
+                            is_installing ? "waiting for the lock of its packages"
+                                          : "waiting for it to boot");
         if (!wait_before_retry(&waiter))
-            return wait_fail(&waiter, error, "it has not come up within %d s",
+            return wait_fail(&waiter, error, "%s within %d s",
+                             is_installing ? "another installation in it has not ended"
+                                           : "it has not come up",
                              (int)system->timeout);
     }
     return TRUE;
@@ -267,7 +279,11 @@ gboolean guest_system_survey(GuestSystem *system, GError **error)
         .packages = survey.packages,
         .given = {.pending = true, .security = true, .held = true, .reboot = true}};
     (void)json_object_update_new(system->changes, guest_updates_item_json(&answer));
-    wire_set_string(system->changes, "error", NULL);
+
+    /* apt has nothing pending for a package that is unpacked, but not in effect. */
+    const gboolean is_unsound = system_facts(system->facts).is_unsound;
+    wire_set_string(system->changes, "error",
+                    is_unsound ? "it has half-installed packages" : NULL);
     return TRUE;
 }
 
@@ -278,14 +294,14 @@ gboolean guest_system_download(GuestSystem *system, GError **error)
     return log != NULL;
 }
 
-json_t *guest_system_install(GuestSystem *system, GError **error)
+json_t *guest_system_install(GuestSystem *system, gboolean may_remove, GError **error)
 {
     job_report_progress(system->job, -1, "installing its updates");
     gboolean has_failed = FALSE;
     g_autofree char *token =
         g_compute_checksum_for_string(G_CHECKSUM_SHA1, system->request->id, -1);
-    g_autofree char *log =
-        await_script(system, token, system->manager->install, &has_failed, error);
+    g_autofree char *script = guest_system_build_install_script(system->manager, may_remove);
+    g_autofree char *log = await_script(system, token, script, &has_failed, error);
     if (!log)
         return NULL;
 
@@ -362,10 +378,8 @@ json_t *guest_system_read_known(const GuestSystem *system, GError **error)
 /* A restart by hand resets the count of a service that kept crashing. */
 static gboolean is_failing(const SystemFacts *facts, const char *unit)
 {
-    g_autofree char *prefix = g_strconcat(unit, ":", NULL);
-    STRINGS_EACH (count, facts->restarts)
-        if (g_str_has_prefix(count, prefix))
-            return TRUE;
+    if (guest_system_count_restarts(facts, unit) >= GUEST_SYSTEM_CRASHES)
+        return TRUE;
     return wire_strings_contain(facts->failed, unit);
 }
 

@@ -10,6 +10,10 @@
 #include "backend/guest/driver.h"
 #include "backend/updates/guest_system.h"
 
+/* A service that is restarted so often during a trial keeps crashing. Once may be its routine.
+ */
+enum { GUEST_SYSTEM_CRASHES = 2 };
+
 typedef struct {
     const TaskRequest *request;
     const Job *job;
@@ -28,9 +32,11 @@ void guest_system_init(GuestSystem *system, const TaskRequest *request, const Jo
 void guest_system_clear(GuestSystem *system);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(GuestSystem, guest_system_clear)
 
-/* Reads the facts. Fails unless it takes commands and has a known package manager. */
+/* Reads the facts. Fails with WIRE_ERROR_UNAVAILABLE if it does not answer, and with another
+ * code if it answers but has no known package manager. */
 gboolean guest_system_identify(GuestSystem *system, GError **error);
-/* Reads the facts as soon as it has booted. old_boot: the one that has to end, or NULL. */
+/* Reads the facts as soon as it has booted, and no other program installs packages. old_boot:
+ * the one that has to end, or NULL. */
 gboolean guest_system_await_boot(GuestSystem *system, const char *old_boot, GError **error);
 
 /* These need the manager. */
@@ -39,7 +45,7 @@ gboolean guest_system_survey(GuestSystem *system, GError **error);
 gboolean guest_system_download(GuestSystem *system, GError **error);
 /* Another call in the same task joins the first one's installation, which nothing interrupts.
  * Returns a new array of the configuration files that were kept. */
-json_t *guest_system_install(GuestSystem *system, GError **error);
+json_t *guest_system_install(GuestSystem *system, gboolean may_remove, GError **error);
 
 /* Runs its check until that passes, or for that many seconds. Succeeds if it has none. */
 gboolean guest_system_check(const GuestSystem *system, gint64 seconds, GError **error);

@@ -297,9 +297,9 @@ static gboolean check_health(const Patch *patch, GError **error)
 {
     const char *name = patch->request->name;
     if (system_facts(patch->system.facts).is_unsound)
-        return job_check_consent(
-            patch->job, WIRE_REASON_UNHEALTHY, error,
-            "%s has half-installed packages: finish their installation first", name);
+        return job_check_consent(patch->job, WIRE_REASON_UNHEALTHY, error,
+                                 "%s has half-installed packages: run '%s' in it first", name,
+                                 patch->system.manager->repair);
 
     g_autoptr(GError) failure = NULL;
     if (guest_system_check(&patch->system, 0, &failure))
@@ -324,6 +324,20 @@ static gboolean check_room(const Patch *patch, GError **error)
                             "the disk of %s is too full: the update needs about %s, and %s are "
                             "free. Free some space, or enlarge the disk",
                             patch->request->name, needs, room);
+}
+
+/* Its service would be gone rather than failed, so the judgement afterwards could pass. */
+static gboolean check_removals(const Patch *patch, GError **error)
+{
+    const SystemSurvey survey = system_survey(patch->system.survey);
+    if (!survey.removed.count)
+        return TRUE;
+
+    g_autofree char *names = packages_join_names(survey.removed.items);
+    return job_check_consent(patch->job, WIRE_REASON_REMOVED_PACKAGES, error,
+                             "the update of %s would remove %s. Check its sources, or hold "
+                             "what it needs with apt-mark",
+                             patch->request->name, names);
 }
 
 static json_t *list_package_names(const SystemSurvey *survey)
@@ -383,7 +397,8 @@ static json_t *plan_update(const Patch *patch, gboolean has_work)
 
 static gboolean install_packages(Patch *patch, GError **error)
 {
-    json_t *kept = guest_system_install(&patch->system, error);
+    const SystemSurvey survey = system_survey(patch_journal(patch->note).survey);
+    json_t *kept = guest_system_install(&patch->system, survey.removed.count > 0, error);
     if (!kept)
         return FALSE;
 
@@ -414,7 +429,7 @@ static gboolean reboot_if_needed(Patch *patch, GError **error)
     return guest_system_await_boot(system, patch_journal(patch->note).old_boot, error);
 }
 
-static gboolean judge_units(const Patch *patch, GError **error)
+static gboolean judge_units(const Patch *patch, const json_t *trial_facts, GError **error)
 {
     const SystemFacts now = system_facts(patch->system.facts);
     const SystemFacts before = system_facts(patch_journal(patch->note).facts);
@@ -424,9 +439,12 @@ static gboolean judge_units(const Patch *patch, GError **error)
             wire_array_add(units, unit);
 
     /* A service that keeps crashing is running nearly all the time. */
+    const SystemFacts begun = system_facts(trial_facts);
     STRINGS_EACH (count, now.restarts) {
         g_autofree char *unit = g_strndup(count, strcspn(count, ":"));
-        if (!wire_strings_contain(before.restarts, count) && !wire_array_has(units, unit))
+        const gint64 restarts =
+            guest_system_count_restarts(&now, unit) - guest_system_count_restarts(&begun, unit);
+        if (restarts >= GUEST_SYSTEM_CRASHES && !wire_array_has(units, unit))
             wire_array_add(units, unit);
     }
     if (json_array_size(units) == 0)
@@ -442,6 +460,10 @@ static gboolean judge_guest(Patch *patch, GError **error)
 {
     GuestSystem *system = &patch->system;
     const gint64 trial = WIRE_OR(patch->params, trial, TRIAL_SECONDS);
+    if (!system->facts && !guest_system_await_boot(system, NULL, error))
+        return FALSE;
+
+    g_autoptr(json_t) trial_facts = json_incref(system->facts);
     job_report_progress(patch->job, -1, "watching its services");
     if (!wait_sleep_cancellable(patch->job, trial * G_USEC_PER_SEC, error))
         return FALSE;
@@ -451,7 +473,7 @@ static gboolean judge_guest(Patch *patch, GError **error)
     (void)guest_system_check(system, system->timeout, &unchecked);
     if (!guest_system_await_boot(system, NULL, error))
         return FALSE;
-    if (!judge_units(patch, error))
+    if (!judge_units(patch, trial_facts, error))
         return FALSE;
     if (unchecked)
         return wire_pass(error, &unchecked);
@@ -489,6 +511,8 @@ static char *describe_rest(const GuestSystem *system)
     g_autofree char *count = guest_updates_format_count(system->changes);
     if (count)
         return g_strdup_printf("%s has updates: %s", name, count);
+    if (answer.error)
+        return g_strdup_printf("%s has no updates, but %s", name, answer.error);
     if (answer.reboot)
         return g_strdup_printf("%s has no updates, but needs a reboot", name);
     if (answer.held)
@@ -678,6 +702,20 @@ static gboolean skip_guest(const GuestSystem *system, const char *reason, json_t
     return TRUE;
 }
 
+/* A guest that cannot say what it is may need its updates, so the run is not whole. */
+static gboolean skip_unidentified(const GuestSystem *system, const GError *cause,
+                                  json_t **result)
+{
+    if (wire_error_code(cause) != WIRE_ERROR_UNAVAILABLE)
+        return skip_guest(system, cause->message, result);
+
+    job_fall_short(system->job, "%s could not be asked for its updates: %s",
+                   system->request->name, cause->message);
+    wire_json_unref_and_set(result, build_plain_result(system, NULL));
+    wire_set_boolean(*result, "skipped", TRUE);
+    return TRUE;
+}
+
 static gboolean report_no_work(const GuestSystem *system, json_t **result)
 {
     g_autofree char *summary = describe_rest(system);
@@ -703,7 +741,9 @@ static gboolean may_skip(const Patch *patch)
 static gboolean examine_guest(Patch *patch, GError **error)
 {
     GuestSystem *system = &patch->system;
-    if (system_facts(system->facts).is_booting && !guest_system_await_boot(system, NULL, error))
+    const SystemFacts first = system_facts(system->facts);
+    const gboolean is_busy = first.is_booting || first.is_installing;
+    if (is_busy && !guest_system_await_boot(system, NULL, error))
         return fail_unchanged(error);
     if (!check_last_update(patch, error))
         return FALSE;
@@ -716,17 +756,18 @@ static gboolean examine_guest(Patch *patch, GError **error)
     (void)json_object_set(patch->note, "facts", system->facts);
     (void)json_object_set(patch->note, "survey", system->survey);
     const SystemSurvey survey = system_survey(system->survey);
+    if (!survey.pending && system_facts(system->facts).is_unsound)
+        return wire_fail(error, WIRE_ERROR_STATE,
+                         "%s has no updates, but half-installed packages: run '%s' in it",
+                         patch->request->name, system->manager->repair);
     if ((survey.pending || must_reboot(patch)) && !check_health(patch, error))
         return FALSE;
     if (!survey.pending)
         return TRUE;
     if (!check_room(patch, error))
         return FALSE;
-
-    g_autofree char *removed = packages_join_names(survey.removed.items);
-    if (survey.removed.count)
-        job_warn(patch->job, "the update removes packages of %s: %s", patch->request->name,
-                 removed);
+    if (!check_removals(patch, error))
+        return FALSE;
     return choose_snapshot(patch, error);
 }
 
@@ -805,7 +846,7 @@ gboolean system_update_run(const TaskRequest *request, const Job *job, json_t **
 
     if (!guest_system_identify(&patch.system, &unknown)) {
         if (may_skip(&patch))
-            return skip_guest(&patch.system, unknown->message, result);
+            return skip_unidentified(&patch.system, unknown, result);
         return wire_pass(error, &unknown);
     }
 
@@ -864,7 +905,7 @@ gboolean system_refresh_run(const TaskRequest *request, const Job *job, json_t *
 
     g_autoptr(GError) unknown = NULL;
     if (!guest_system_identify(&system, &unknown))
-        return skip_guest(&system, unknown->message, result);
+        return skip_unidentified(&system, unknown, result);
 
     *result = json_pack("{s:O}", "updates", system.changes);
     g_autoptr(json_t) known = guest_system_read_known(&system, error);

@@ -5,6 +5,7 @@
 #include "agent/guest/inventory/guests_private.h"
 #include "agent/guest/timeline/updates.h"
 #include "agent/rpc/request.h"
+#include "backend/updates/guest_system.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/results.h"
 #include "backend/wire/params/snapshot.h"
@@ -41,6 +42,19 @@ static void add_problem(AlarmList *problems, const Guest *guest, const GuestUpda
                    guest->id, guest->summary->name, known->failure, advice, guest->id);
 }
 
+/* The nodes' problems are one line, so the text names no guest. */
+static void add_overdue_problem(AlarmList *problems, const Agent *agent, const json_t *ids)
+{
+    const Problem problem = {.type = PROBLEM_UNPATCHED,
+                             .severity = EVENT_WARNING,
+                             .object = agent->node,
+                             .text = "security updates of guests have been pending for a week. "
+                                     "'gantry guest updates' lists them, and 'gantry guest "
+                                     "update' installs them",
+                             .affects = ids};
+    alarm_list_add_problem(problems, &problem);
+}
+
 void guest_patches_review(Agent *agent)
 {
     GuestTable *table = agent->guests;
@@ -51,14 +65,20 @@ void guest_patches_review(Agent *agent)
 
     AlarmList *problems = alarm_list_new();
     g_autoptr(GPtrArray) expired = g_ptr_array_new_with_free_func(g_free);
+    g_autoptr(json_t) overdue = json_array();
     HASH_EACH (const Guest, guest, table->by_id) {
         g_autoptr(json_t) json = guest_updates_read(agent, guest->id);
+        if (guest_state(guest) == GUEST_STATE_RUNNING && guest_updates_are_overdue(json))
+            wire_array_add(overdue, guest->id);
+
         const GuestUpdatesItem known = guest_updates_item(json);
         if (known.failure)
             add_problem(problems, guest, &known);
         else if (known.expires && known.expires <= wire_now_unix_seconds())
             g_ptr_array_add(expired, g_strdup(guest->id));
     }
+    if (json_array_size(overdue))
+        add_overdue_problem(problems, agent, overdue);
     alarms_replace(agent->alarms, &table->review_updates_at, problems);
 
     PTR_EACH (const char, id, expired)

@@ -1,7 +1,8 @@
 /* health/patches - what follows the update of a local guest's system (timeline/updates.h).
  *
  * A system that has been out of order since has the problem bad-update, and keeps the update's
- * snapshot. That of any other is deleted when it expires. */
+ * snapshot. That of any other is deleted when it expires. Overdue security updates are the
+ * problem unpatched. */
 #pragma once
 
 #include "agent/agent.h"

@@ -6,6 +6,7 @@
 #include "agent/store/document.h"
 #include "agent/store/guest_record.h"
 #include "backend/base/error.h"
+#include "backend/updates/guest_system.h"
 #include "backend/wire/message.h"
 
 typedef struct {
@@ -43,13 +44,15 @@ static StoreTransaction *build_change(const Store *store, gpointer user, GError 
     if (!identity)
         return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "the cluster has no such guest");
 
-    g_autoptr(json_t) known = guest_updates_read(saving->agent, saving->id);
+    g_autoptr(json_t) earlier = guest_updates_read(saving->agent, saving->id);
+    g_autoptr(json_t) known = json_deep_copy(earlier);
     JSON_MEMBERS (key, value, saving->changes) {
         if (json_is_null(value))
             (void)json_object_del(known, key);
         else
             (void)json_object_set(known, key, value);
     }
+    guest_updates_date_packages(known, earlier);
     wire_set_string(known, "identity", identity);
 
     g_autofree char *path = guest_document_path(number, GUEST_UPDATES_DOCUMENT);

@@ -20,5 +20,6 @@
     X(PLAIN_HTTP, "plain-http", "the bucket is reached without TLS", FALSE) \
     X(DOWNTIME, "downtime", "the guest must be shut down for the work, and is started again", FALSE) \
     X(NO_SNAPSHOT, "no-snapshot", "a system would be updated without a way back", FALSE) \
-    X(UNHEALTHY, "unhealthy", "a system would be updated although it is out of order already", FALSE)
+    X(UNHEALTHY, "unhealthy", "a system would be updated although it is out of order already", FALSE) \
+    X(REMOVED_PACKAGES, "removed-packages", "an update would remove packages of a system", FALSE)
 /* clang-format on */

@@ -73,6 +73,7 @@ FIELDS(list_fields, FIELD("id", TEXT, "the guest", "ID"),
              "STATUS"),
        FIELD("pending", INTEGER, "how many packages an update would change", "PENDING"),
        FIELD("security", INTEGER, "how many of them are security updates", "SECURITY"),
+       FIELD("security_since", INTEGER, "when it first reported the oldest of those"),
        FIELD("held", INTEGER, "how many more are held back", "HELD"),
        FIELD("reboot", BOOLEAN, "it needs a reboot", "REBOOT"),
        FIELD("checked", INTEGER, "when it gave that answer", "AGE", AS_SINCE),
@@ -84,7 +85,7 @@ FIELDS(list_fields, FIELD("id", TEXT, "the guest", "ID"),
        FIELD("updated", INTEGER, "when an update last ended well"),
        FIELD("saved", INTEGER, "when the last update that took a snapshot ended"),
        FIELD("expires", INTEGER, "when the snapshot of its last update is deleted"),
-       FIELD("packages", JSON, "the first 100: package, old, new and security"));
+       FIELD("packages", JSON, "the first 100: package, old, new, security and since"));
 
 const WireMethod wire_methods_guest_update[] = {
     TASK_ROW(
@@ -95,7 +96,7 @@ const WireMethod wire_methods_guest_update[] = {
              "says what guest.update would do, and which files it would leave behind",
              .fields = update_fields),
     TASK_ROW("guest.update_all", ADMIN, update_all_parameters,
-             "updates the selected guests one at a time until one fails; for schedules",
+             "updates the selected guests one at a time until one fails, as a schedule does",
              RETURNS(FIELD("summary", STRING, "what became of the guests, in a line"),
                      FIELD("changed", BOOLEAN, "a guest was updated"),
                      FIELD("targets", JSON, "each guest's outcome, as in action.run")),

@@ -9,7 +9,7 @@ repo=/srv/repo/$1 root=$(mktemp -d)
 mkdir -p $repo $root/DEBIAN $root/etc /srv/extra
 cp -a /srv/extra/. $root; rm -r /srv/extra; chmod 755 $root
 printf '%s\n' "Package: $2" "Version: $3" 'Architecture: all' 'Maintainer: lab <lab@example.org>' \
-    "Installed-Size: ${SIZE:-1}" 'Description: a test' >$root/DEBIAN/control
+    "Installed-Size: ${SIZE:-1}" "Conflicts: ${CONFLICTS:-nothing}" 'Description: a test' >$root/DEBIAN/control
 echo "version $3" >$root/etc/$2.conf
 echo /etc/$2.conf >$root/DEBIAN/conffiles
 printf '#!/bin/sh\n%s\n' "$4" >$root/DEBIAN/postinst; chmod 755 $root/DEBIAN/postinst

@@ -15,6 +15,13 @@ from terminal import Terminal
 NODES = ("node1", "node2", "node3")
 GUESTS = {}
 BROKEN = "exit 1"
+# Makes the stored answer's packages a week older.
+AGE = """import json, sqlite3, sys
+with sqlite3.connect("/var/lib/gantry/store.db") as store:
+    answer = json.loads(store.execute("SELECT content FROM document WHERE path = ?", sys.argv[1:]).fetchone()[0])
+    for package in answer["packages"]:
+        package["since"] = package.get("since", 0) - 7 * 86400
+    store.execute("UPDATE document SET content = ? WHERE path = ?", (json.dumps(answer).encode(), sys.argv[1]))"""
 RECEIVER = """
 import http.server
 class Receiver(http.server.BaseHTTPRequestHandler):
@@ -48,9 +55,17 @@ def patient(lab, name="web", node="node1", storage="fast"):
     return GUESTS[name]
 
 
-def bad_updates(lab):
+def problems_of(lab, code):
     return [problem for node in NODES for problem in lab.rpc(node).call("problem.list")["problems"]
-            if problem.get("check") == "bad-update"]
+            if problem.get("check") == code]
+
+
+def bad_updates(lab):
+    return problems_of(lab, "bad-update")
+
+
+def unpatched(lab):
+    return problems_of(lab, "unpatched")
 
 
 def counts(row):
@@ -109,6 +124,71 @@ def held(lab):
     web.sh("apt-mark unhold tool")
 
 
+def removal(lab):
+    web = patient(lab)
+    web.publish("extra")
+    web.sh("apt-get -q update; apt-get -qy install extra; apt-mark auto extra; "
+           "CONFLICTS=extra publish lab tool $1", web.version + 1)
+    web.version += 1
+    refused("an update that removes a package is an obstacle", "state", Reason("removed-packages"), lab.rpc(),
+            "guest.update", guest="web")
+    holds("the plan names it", "would remove extra", web.update("--plan").stderr)
+    succeeds("it stays", web.try_sh("dpkg -s extra"))
+
+    succeeds("the obstacle can be accepted", web.update("--accept", "removed-packages"))
+    same("and then it is removed", "rc", web.sh("dpkg-query -W -f '${db:Status-Abbrev}' extra"))
+    web.is_sound()
+
+
+def superseded(lab):
+    web = patient(lab)
+    web.publish("tool", archive="lab-security")
+    web.publish("tool")
+    same("a security update below a newer version counts", ["pending", 1, 1, 0], counts(web.row("--refresh")))
+    succeeds("and is installed", web.update())
+
+
+def half_installed(lab):
+    web = patient(lab)
+    web.publish("tool")
+    web.sh("dpkg --unpack --force-confold /srv/repo/lab/tool.deb")
+    same("an unpacked package is not up to date", "unknown", web.row("--refresh")["status"])
+    ended = web.update()
+    fails("and fails the update", ended)
+    holds("which names the repair", "dpkg --configure -a", ended.stderr)
+
+    web.publish("tool", "[ -e /run/killed ] || { touch /run/killed; kill -9 $PPID; }")
+    web.try_sh("dpkg --force-confold -i /srv/repo/lab/tool.deb")
+    new = web.publish("tool")
+    refused("an interrupted dpkg is an obstacle", "state", Reason("unhealthy"), lab.rpc(), "guest.update", guest="web")
+    succeeds("which can be accepted", web.update("--accept", "unhealthy"))
+    same("and is repaired", new, web.installed("tool"))
+    web.is_sound()
+
+    web.sh("mv /var/lib/dpkg/info/apt.md5sums /srv")
+    web.publish("tool")
+    succeeds("a package without checksums is no obstacle", web.update())
+    web.sh("mv /srv/apt.md5sums /var/lib/dpkg/info")
+
+
+def overdue(lab):
+    web = patient(lab)
+    web.publish("tool", archive="lab-security")
+    same("a new security update is no problem", (1, []), (web.row("--refresh")["security"], unpatched(lab)))
+
+    for node in NODES:
+        lab.run("python3", "-c", AGE, f"guest/{web.row()['id'][3:]}/updates", node=node)
+    for node in NODES:
+        lab.agent_restart(node=node)
+    until(lambda: lab.try_gantry("guest", "updates", "web", "--refresh").returncode == 0, "it is asked again")
+    problem = until(lambda: unpatched(lab), "one that has been pending for a week is")[0]
+    same("which leads to the list", "guest.updates", problem["remedy_call"]["method"])
+    lib.note(lab.gantry("problem", "ls"))
+
+    succeeds("the update works", web.update())
+    becomes("and ends the problem", [], lambda: unpatched(lab))
+
+
 def rebooting(lab):
     web = patient(lab)
     web.publish("tool", "touch /run/reboot-required; echo linux-image-9 >/run/reboot-required.pkgs")
@@ -120,6 +200,25 @@ def rebooting(lab):
     same("which is not made unasked", "needs reboot", web.row()["status"])
     succeeds("it is allowed", web.update("--reboot"))
     same("and made", ("up to date", ""), (web.row()["status"], web.sh("ls /run | grep reboot-req || :")))
+
+
+def old_library(lab):
+    web, library = patient(lab), "/usr/lib/libshop.so.1"
+    web.sh('cp /usr/lib/*/libz.so.1 $1; systemd-run -p Type=exec -E LD_PRELOAD=$1 sleep infinity', library)
+    web.publish("tool", f"cp {library} {library}.new; mv {library}.new {library}")
+    succeeds("a library is replaced", web.update())
+    same("a process that still uses it needs a reboot", "needs reboot", web.row()["status"])
+    succeeds("which works", web.update("--reboot"))
+    same("and ends that", "up to date", web.row()["status"])
+
+
+def routine_restart(lab):
+    web = patient(lab)
+    web.sh("systemd-run --unit=worker -p Restart=always sh -c "
+           "'if [ -e /run/recycle ]; then exec sleep infinity; fi; until [ -e /run/recycle ]; do sleep 0.1; done'")
+    web.publish("tool", "touch /run/recycle")
+    succeeds("a service that is restarted once fails no update", lab.try_gantry("guest", "update", "web", "--trial", 3))
+    same("although it was", "1", web.sh("systemctl show -P NRestarts worker; systemctl stop worker; rm /run/recycle"))
 
 
 def broken_service(lab):
@@ -211,6 +310,10 @@ def refusals(lab):
     web.sh("rm /etc/apt/sources.list.d/gone.list")
     web.is_sound()
 
+    web.publish("tool")
+    web.sh("sed -i 's/^Label: .*/Label: other/' /srv/repo/lab/Release")
+    is_refused("a source with a new name", "--allow-releaseinfo-change")
+
     new = web.publish("tool", size=100000)
     web.sh("systemd-run --unit=locker -p Type=notify -p NotifyAccess=all python3 -c \"$1\"",
            "import fcntl, os, time; lock = open('/var/lib/dpkg/lock-frontend', 'w'); fcntl.lockf(lock, fcntl.LOCK_EX); "
@@ -254,6 +357,43 @@ def without_snapshot(lab):
     same("and no older snapshot passes for its way back", [], plain.snapshots())
     plain.is_sound()
     plain.gantry("stop", "--yes")
+
+
+def breaks_and_goes_back(guest):
+    guest.publish("tool", "touch /run/reboot-required")
+    succeeds("an update with a reboot works", guest.update("--reboot"))
+
+    old = guest.installed("shop")
+    guest.publish_shop(BROKEN)
+    fails("one that breaks a service fails", guest.update())
+    succeeds("its undo works", guest.lab.try_gantry("guest", "update", guest.name, "--undo", "--yes"))
+    guest.await_systemd()
+    fails("with --require-check it goes back unasked", guest.update("--require-check"))
+    guest.await_systemd()
+    same("to the old package", (old, "active"), (guest.installed("shop"), guest.sh("systemctl is-active shop")))
+    guest.is_sound()
+
+
+def protected(lab):
+    kept = patient(lab, "kept")
+    lab.gantry("replica", "add", "kept", "node2", "--every", "10s")
+    lab.gantry("ha", "add", "kept")
+    breaks_and_goes_back(kept)
+
+    succeeds("its replication goes on", lab.try_gantry("replica", "run", "kept"))
+    becomes("and so does its protection", ["protected"],
+            lambda: [row["state"] for row in lab.rpc().call("ha.list")["guests"]])
+    lab.gantry("ha", "remove", "kept")
+    lab.gantry("replica", "rm", "kept", "node2", "--yes")
+    kept.gantry("stop", "--yes")
+
+
+def on_ceph(lab):
+    lab("ceph", "node1")
+    lab.rpc().call("storage.add", storage="ceph", kind="rbd", pool="rbd")
+    block = patient(lab, "block", storage="ceph")
+    breaks_and_goes_back(block)
+    block.gantry("stop", "--yes")
 
 
 def console(lab):
@@ -456,6 +596,6 @@ def tenant(lab):
     same("to the old package", old[0], web.installed("tool"))
 
 
-lib.run_cases([good, held, rebooting, broken_service, crash_loop, failing_check, refusals, without_snapshot, console,
-               agent_kills, task_kills, cancelling, five_guests, schedule, tenant],
-              nodes=3, cluster=True, prepare=prepare)
+lib.run_cases([good, held, removal, superseded, half_installed, overdue, rebooting, old_library, routine_restart,
+               broken_service, crash_loop, failing_check, refusals, without_snapshot, protected, console, agent_kills,
+               task_kills, cancelling, five_guests, schedule, tenant, on_ceph], nodes=3, cluster=True, prepare=prepare)

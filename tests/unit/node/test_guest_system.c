@@ -24,11 +24,12 @@ static void test_facts(void)
         guest_system_parse_facts("reboot kernel\nstate starting\n", TRUE);
     g_assert_true(system_facts(machine).needs_reboot && system_facts(machine).is_booting);
 
-    g_autoptr(json_t) looping =
-        guest_system_parse_facts("restarts a.service:1\nrestarts b.service:12\n", FALSE);
-    g_assert_cmpuint(system_facts(looping).restarts.count, ==, 1);
-    g_assert_cmpstr(wire_strings_get_nth(system_facts(looping).restarts, 0), ==,
-                    "b.service:12");
+    g_autoptr(json_t) counted = guest_system_parse_facts(
+        "restarts a.service:0\nrestarts b.service:12\nrestarts getty@tty1.service:3\n", FALSE);
+    const SystemFacts looping = system_facts(counted);
+    g_assert_cmpuint(looping.restarts.count, ==, 1);
+    g_assert_cmpint(guest_system_count_restarts(&looping, "b.service"), ==, 12);
+    g_assert_cmpint(guest_system_count_restarts(&looping, "b"), ==, 0);
 
     g_autoptr(json_t) odd =
         guest_system_parse_facts("system \xff\nreboot libc6\nunsound", FALSE);
@@ -60,8 +61,10 @@ static void test_logs(void)
 {
     g_autoptr(json_t) kept = guest_system_parse_kept_files(
         APT, "Configuration file '/etc/a.conf'\n ==> Keeping old config file as default.\n"
-             "Configuration file '/etc/b', does not exist on system.\n");
-    g_assert_cmpuint(json_array_size(kept), ==, 1);
+             "Configuration file '/etc/b', does not exist on system.\n"
+             "Configuration file '/etc/link' (actually '/srv/c')\n");
+    g_assert_cmpuint(json_array_size(kept), ==, 2);
+    g_assert_true(wire_array_has(kept, "/etc/link"));
     g_assert_true(wire_array_has(kept, "/etc/a.conf"));
 
     g_assert_true(guest_system_is_locked(APT, "x\nE: Could not get lock /var/lib/dpkg/lock"));
@@ -140,6 +143,29 @@ static void test_status(void)
     }
 }
 
+/* Replaces *known by an answer with one update. Returns whether that is overdue. */
+static gboolean answer_on(json_t **known, int day, const char *old, gboolean security)
+{
+    json_t *answer = json_pack("{s:i,s:[{s:s,s:s,s:b}]}", "checked", day * 86400, "packages",
+                               "package", "libc6", "old", old, "security", security);
+    guest_updates_date_packages(answer, *known);
+    wire_json_unref_and_set(known, answer);
+    return guest_updates_are_overdue(answer);
+}
+
+static void test_overdue(void)
+{
+    g_autoptr(json_t) known = json_object();
+    g_assert_false(answer_on(&known, 1, "1", TRUE));
+    g_assert_false(answer_on(&known, 7, "1", TRUE));
+    g_assert_true(answer_on(&known, 8, "1", TRUE));
+
+    /* The guest has updated itself, and the next update is there already. */
+    g_assert_false(answer_on(&known, 9, "2", TRUE));
+    g_assert_true(answer_on(&known, 16, "2", TRUE));
+    g_assert_false(answer_on(&known, 17, "2", FALSE));
+}
+
 static gboolean is_open_at(const char *window, int hour, int minute)
 {
     gboolean is_open = FALSE;
@@ -167,6 +193,7 @@ int main(int argc, char **argv)
     g_test_add_func("/guest-system/facts", test_facts);
     g_test_add_func("/guest-system/detached", test_detached);
     g_test_add_func("/guest-system/logs", test_logs);
+    g_test_add_func("/guest-system/overdue", test_overdue);
     g_test_add_func("/guest-system/survey", test_survey);
     g_test_add_func("/guest-system/flood", test_flood);
     g_test_add_func("/guest-system/status", test_status);

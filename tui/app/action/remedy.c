@@ -20,6 +20,7 @@ static const struct {
     {"cluster.sites", .view = "sites"},
     {"cluster.status", .view = "cluster"},
     {"firewall.status", .view = "firewall"},
+    {"guest.updates", .view = "guest-updates"},
     {"ha.list", .view = "ha"},
     {"ha.preview", .view = "preview"},
     {"image.list", .view = "images"},
