@@ -109,7 +109,38 @@ static json_t *build_calls(const TaskRequest *request)
                      guest_update_params_json(&params));
 }
 
-static json_t *list_targets(const TaskRequest *request, GError **error)
+/* Returns the first word that means none of the guests, or NULL. */
+static const char *find_unknown_word(WireStrings words, const json_t *guests)
+{
+    STRINGS_EACH (word, words) {
+        gboolean is_known = g_str_equal(word, SELECTION_NOBODY);
+        JSON_EACH (guest, guests)
+            is_known |= selection_guest_is_called(selection_guest_from_json(guest), word);
+        if (!is_known)
+            return word;
+    }
+    return NULL;
+}
+
+/* A misspelt exception would have the guest updated that was to be spared. */
+static gboolean check_words(const Selection *selection, const json_t *guests, const Job *job,
+                            GError **error)
+{
+    const char *exception = find_unknown_word(selection->except, guests);
+    if (exception)
+        return wire_fail_reason(error, WIRE_REASON_NO_SUCH_GUEST, WIRE_ERROR_NOT_FOUND,
+                                "except",
+                                "no guest was begun, since there is no guest %s to leave out: "
+                                "correct 'except'",
+                                exception);
+
+    const char *missing = find_unknown_word(selection->guests, guests);
+    if (missing)
+        job_fall_short(job, "there is no guest %s: correct 'guests'", missing);
+    return TRUE;
+}
+
+static json_t *list_targets(const TaskRequest *request, const Job *job, GError **error)
 {
     g_autoptr(json_t) listed = task_call_agent(request, "guest.updates", NULL, error);
     if (!listed)
@@ -118,6 +149,9 @@ static json_t *list_targets(const TaskRequest *request, GError **error)
     const GuestUpdateAllParams params = guest_update_all_params(request->params);
     const Selection selection = {SELECTION_NARROWS, params.guests, params.tags, params.pools,
                                  params.except};
+    if (!check_words(&selection, guest_updates_result(listed).guests, job, error))
+        return NULL;
+
     g_autoptr(GPtrArray) guests = g_ptr_array_new();
     JSON_EACH (guest, guest_updates_result(listed).guests)
         if (selection_includes(&selection, selection_guest_from_json(guest)))
@@ -138,16 +172,24 @@ static json_t *list_targets(const TaskRequest *request, GError **error)
     return targets;
 }
 
-typedef enum { FATE_FAILED, FATE_UPDATED, FATE_AS_IT_WAS, FATE_SKIPPED, FATE_LEFT, FATES } Fate;
+typedef enum {
+    FATE_FAILED,
+    FATE_SILENT,
+    FATE_UPDATED,
+    FATE_AS_IT_WAS,
+    FATE_SKIPPED,
+    FATE_LEFT,
+    FATES
+} Fate;
 
 static Fate find_fate(const ActionOutcome *outcome)
 {
     const GuestUpdateResult result = guest_update_result(outcome->result);
     const WireErrorCode code = wire_error_from_name(plan_obstacle(outcome->error).code);
+    if (result.skipped)
+        return outcome->error ? FATE_SILENT : FATE_SKIPPED;
     if (outcome->error)
         return code == WIRE_ERROR_CANCELLED && !outcome->task ? FATE_LEFT : FATE_FAILED;
-    if (result.skipped)
-        return FATE_SKIPPED;
     return result.changed || result.rebooted ? FATE_UPDATED : FATE_AS_IT_WAS;
 }
 
@@ -172,8 +214,9 @@ static void append_guests(GString *summary, const json_t *outcomes, Fate fate,
 static gboolean sum_up(const TaskRequest *request, json_t *result, GError **error)
 {
     const gboolean only_asks = guest_update_all_params(request->params).only_refresh;
-    const char *const labels[FATES] = {"failed", "updated", only_asks ? "asked" : "unchanged",
-                                       "skipped", "not begun"};
+    const char *const labels[FATES] = {
+        only_asks ? "not asked" : "stopped at", "not answering", "updated",
+        only_asks ? "asked" : "unchanged",      "skipped",       "not begun"};
     const json_t *outcomes = action_result(result).targets;
     g_autoptr(GString) summary = g_string_new(NULL);
     for (Fate fate = 0; fate < FATES; fate++)
@@ -183,7 +226,7 @@ static gboolean sum_up(const TaskRequest *request, json_t *result, GError **erro
     gboolean has_updated = FALSE;
     WIRE_EACH (action_outcome, outcome, outcomes) {
         has_updated |= find_fate(&outcome) == FATE_UPDATED;
-        if (outcome.error && !worst.json)
+        if (outcome.error && (!worst.json || find_fate(&outcome) == FATE_FAILED))
             worst = plan_obstacle(outcome.error);
         (void)json_object_del(json_object_get(outcome.json, "result"), "updates");
     }
@@ -200,7 +243,7 @@ static gboolean sum_up(const TaskRequest *request, json_t *result, GError **erro
 static gboolean run_all(const TaskRequest *request, const Job *job, json_t **result,
                         GError **error)
 {
-    g_autoptr(json_t) targets = list_targets(request, error);
+    g_autoptr(json_t) targets = list_targets(request, job, error);
     if (!targets)
         return FALSE;
 
@@ -212,6 +255,8 @@ static gboolean run_all(const TaskRequest *request, const Job *job, json_t **res
     (void)action_run_paced(request, job, targets, &pace, result, NULL);
     if (!job_may_continue(job, error))
         return FALSE;
+    if (job_is_dry_run(job))
+        return TRUE;
     return sum_up(request, *result, error);
 }
 
@@ -226,6 +271,7 @@ const TaskKind guest_updates_task_kinds[] = {
      .ended = guest_patches_on_task_ended},
     {.method = "guest.update_all",
      .lane = TASK_LANE_FREE,
+     .has_dry_run = TRUE,
      .reports = TRUE,
      .grace = 600,
      .check = check_all,

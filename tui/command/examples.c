@@ -102,6 +102,7 @@ static const char *const examples[] = {
     "guest update db --undo",
     "guest update tag:prod --plan",
     "guest update tag:prod --reboot",
+    "guest update-all --tags prod --except db --reboot --plan",
     "guest updates",
     "guest updates tag:prod --refresh",
     "guest tune web --plan",

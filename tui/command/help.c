@@ -215,6 +215,8 @@ static char *value_placeholder(const WireParameter *p)
         return g_strdup("SIZE");
     if (p->type == WIRE_TYPE_OBJECT)
         return g_strdup("FILE");
+    if (g_strcmp0(p->unit, "days") == 0)
+        return g_strdup("DAYS");
     for (size_t i = 0; i < G_N_ELEMENTS(value_names); i++)
         if (g_regex_match_simple(value_names[i][1], p->name, 0, 0))
             return g_strdup(value_names[i][0]);

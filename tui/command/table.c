@@ -130,6 +130,7 @@ static const Command commands[] = {
     {"guest", "revert", command_run_method, "guest.revert", .optional = "items"},
     {"guest", "update", command_guest_update, "guest.update", .without = "if_possible",
      OWN(UPDATE_ARGUMENTS), .confirms = true, .several = true},
+    {"guest", "update-all", command_run_method, "guest.update_all"},
     {"guest", "updates", command_guest_updates, "guest.updates", "guests", OWN(GUEST_UPDATES),
      .optional = "guests"},
     {"guest", "tune", command_guest_tune, "guest.tune", PLANNED},

@@ -18,7 +18,7 @@ static const CommandGroup verb_groups[] = {
     {"guest", "Power", "start shutdown stop reboot reset pause resume save discard autostart"},
     {"guest", "Consoles and programs", "console shell exec logs processes view display screenshot sendkey"},
     {"guest", "Settings", "fields pending revert history rename notes edit tune"},
-    {"guest", "Updates", "updates update"},
+    {"guest", "Updates", "updates update update-all"},
     {"guest", "Snapshots and copies",
      "snapshots snapshot rollback snapshot-set snapshot-delete clone template"},
     {"guest", "Disks",

@@ -215,6 +215,7 @@ ELSEWHERE = {
     "../vmlab/ceph.py": "ceph.add ceph.replace",
     "../vmlab/installer.py": "disk.replace",
     "node/test_updates.py": "node.upgrade node.reboot node.shutdown cluster.shutdown",
+    "updates/test_patch_rules.py": "guest.update_all",
     "backup/test_backup_partial_cluster.py": "guest.recover",
     "sites/test_sites.py": "cluster.site_recover",
     "access/test_access_sites.py": "guest.handover",

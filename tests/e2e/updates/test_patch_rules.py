@@ -52,9 +52,36 @@ def all_guests(lab):
     rpc = lab.rpc()
     refused("a window needs two times", "params", "window", rpc, "guest.update_all", window="04:00-25:00")
     refused("a selection needs a guest", "not-found", "selected", rpc, "guest.update_all", tags=["none"])
+    refused("a misspelt exception stops the run", "not-found", "bxo", rpc, "guest.update_all", **{"except": ["bxo"]})
+    same("a missing guest leaves it incomplete", "partial", rpc.task("guest.update_all", guests=["box", "of"])["code"])
+    plan = lab.try_gantry("guest", "update-all", "--tags", "prod", "--window", "00:00-00:01", "--plan")
+    succeeds("a plan works outside the window", plan)
+    holds("and covers the guests", "box is skipped", plan.stdout + plan.stderr)
     for only_refresh in (False, True):
         task = done("a run works", rpc, "guest.update_all", tags=["prod"], only_refresh=only_refresh)
         same("and sums up", "skipped: box, off", task.get("result", {}).get("summary"))
+
+
+def silent_agent(lab):
+    rpc = lab.rpc()
+    lab.vm("mute", "--wait")
+    lab.gantry("guest", "set", "mute", "box", "tags+=mixed")
+    succeeds("a VM without apt is skipped", lab.try_gantry("guest", "update", "tag:mixed"))
+
+    lab.try_gantry("guest", "exec", "mute", "--timeout", 2, "--", "killall", "-STOP", "qemu-ga")
+    ended = lab.try_gantry("guest", "update", "tag:mixed")
+    fails("one whose agent is silent leaves the run incomplete", ended, 1)
+    holds("and is named", "mute could not be asked", ended.stderr)
+
+    task = rpc.task("guest.update_all", guests=["mute", "box"])
+    same("so it does a schedule's", ("failed", "not answering: mute; skipped: box"),
+         (task["state"], task["result"]["summary"]))
+    calls = [{"method": "guest.update", "params": {"if_possible": True}}]
+    task = rpc.task("action.run", guests=["mute", "box"], in_turn=True, work={"calls": calls})
+    same("but it holds up no other guest", ["partial", None],
+         [target.get("error", {}).get("code") for target in task["result"]["targets"]])
+    lab.gantry("guest", "stop", "mute", "--yes")
+    lab.gantry("guest", "destroy", "mute", "--confirm", "mute")
 
 
 def rights(lab):
@@ -76,4 +103,4 @@ def rights(lab):
     same("a viewer has the list", 2, len(lab.rpc(user="viewer").call("guest.updates")["guests"]))
 
 
-lib.run_cases([listing, refusals, in_turn, all_guests, rights], prepare=prepare)
+lib.run_cases([listing, refusals, in_turn, all_guests, silent_agent, rights], prepare=prepare)

@@ -565,7 +565,6 @@ static void test_methods_have_commands(void)
         "ha.start",                        /* the manager calls it */
         "guest.place", "guest.place_new",  /* node drain, guest recover and guest create */
         "guest.update_plan",               /* --plan */
-        "guest.update_all",                /* a schedule calls it */
         "guest.updates_refresh",           /* guest updates */
         "guest.image_volumes",             /* the form of a new guest */
         "storage.defaults",                /* the console's forms */
