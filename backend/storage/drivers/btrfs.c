@@ -13,10 +13,12 @@
 #include "backend/base/io.h"
 #include "backend/base/text.h"
 #include "backend/storage/drivers/files.h"
+#include "backend/storage/handle.h"
 #include "backend/storage/image/copy.h"
 #include "backend/storage/snapshot.h"
 #include "backend/storage/stream.h"
 #include "backend/storage/tool.h"
+#include "backend/storage/tree/nested.h"
 #include "backend/storage/tree/snapshot.h"
 #include "backend/storage/tree/subvolume.h"
 #include "backend/storage/tree/tree.h"
@@ -255,7 +257,8 @@ static int create_empty_volume(const char *path, const VolumeSpec *spec)
     return disk < 0 || ftruncate(disk, (off_t)round_up_to_blocks(spec->size)) < 0 ? errno : 0;
 }
 
-static gboolean btrfs_begin_create(const StorageConfig *storage, const VolumeSpec *spec,
+/* Clears the way for a new volume. *part gets its hidden place, where nothing exists yet. */
+static gboolean prepare_new_volume(const StorageConfig *storage, const VolumeSpec *spec,
                                    VolumeHandle *part, GError **error)
 {
     g_autofree char *name = btrfs_new_volume_name(spec);
@@ -270,13 +273,21 @@ static gboolean btrfs_begin_create(const StorageConfig *storage, const VolumeSpe
         return FALSE;
     if (!storage_files_make_parent(path, spec, error))
         return FALSE;
-    if (!check_btrfs_errno(storage, "make", spec->name, create_empty_volume(hidden, spec),
-                           error))
-        return FALSE;
 
     *part = (VolumeHandle){&storage_driver_btrfs, *storage, g_steal_pointer(&name),
                            volume_locator_for_subvolume(hidden, spec->format)};
     return TRUE;
+}
+
+static gboolean btrfs_begin_create(const StorageConfig *storage, const VolumeSpec *spec,
+                                   VolumeHandle *part, GError **error)
+{
+    if (!prepare_new_volume(storage, spec, part, error))
+        return FALSE;
+
+    g_autofree char *hidden = subvolume_path(part);
+    return check_btrfs_errno(storage, "make", spec->name, create_empty_volume(hidden, spec),
+                             error);
 }
 
 /* The size limit is set last: copying briefly needs more space than a full volume has left. */
@@ -306,6 +317,17 @@ static gboolean btrfs_commit_new_volume(const VolumeHandle *part, const VolumeSp
     return check_btrfs_errno(&part->storage, "make", spec->name, problem, error);
 }
 
+static gboolean clone_tree(const StorageConfig *storage, const char *from,
+                           const VolumeSpec *spec, const Job *job, GError **error)
+{
+    g_auto(VolumeHandle) part = {0};
+    if (!prepare_new_volume(storage, spec, &part, error))
+        return FALSE;
+    if (!storage_copy_tree_to_subvolume(from, part.address.path, job, error))
+        return FALSE;
+    return btrfs_commit_new_volume(&part, spec, error);
+}
+
 /* Clones a volume. Needs almost no space: the copy may share all blocks with its original. */
 static gboolean btrfs_clone(const StorageConfig *storage, const VolumeLocator *from,
                             const char *snapshot, const VolumeSpec *spec, const Job *job,
@@ -313,8 +335,18 @@ static gboolean btrfs_clone(const StorageConfig *storage, const VolumeLocator *f
 {
     VolumeSpec thin = *spec;
     thin.reserve = MAX(spec->reserve, 1);
-    return storage_create_volume_generic(&storage_driver_btrfs, storage, from, snapshot, &thin,
-                                         job, clone, error);
+    if (spec->format != STORAGE_TREE)
+        return storage_create_volume_generic(&storage_driver_btrfs, storage, from, snapshot,
+                                             &thin, job, clone, error);
+
+    g_autofree char *name = btrfs_new_volume_name(spec);
+    if (!clone_tree(storage, from->path, &thin, job, error)) {
+        (void)btrfs_remove_partial_volume(storage, name, NULL);
+        return FALSE;
+    }
+
+    *clone = g_steal_pointer(&name);
+    return TRUE;
 }
 
 /* ---- snapshots ---- */
@@ -347,22 +379,15 @@ static gboolean check_snapshot_name(const char *snapshot, GError **error)
  * read, or NULL. */
 static char *find_nonempty_nested_subvolume(const char *path)
 {
-    struct btrfs_ioctl_get_subvol_rootref_args nested = {0};
+    g_autoptr(GPtrArray) nested = g_ptr_array_new_with_free_func(g_free);
     g_auto(Descriptor) top = open_directory(path);
-    for (gboolean more = top >= 0; more;) {
-        int result = ioctl(top, BTRFS_IOC_GET_SUBVOL_ROOTREF, &nested);
-        more = result < 0 && errno == EOVERFLOW;
-        for (guint i = 0; (result == 0 || more) && i < nested.num_items; i++) {
-            struct btrfs_ioctl_ino_lookup_user_args lookup = {
-                .dirid = nested.rootref[i].dirid, .treeid = nested.rootref[i].treeid};
-            if (ioctl(top, BTRFS_IOC_INO_LOOKUP_USER, &lookup) < 0)
-                continue;
+    (void)nested_subvolumes_list(top, nested); /* of a plain directory, the snapshot fails */
 
-            g_autofree char *inner = g_build_filename(path, lookup.path, lookup.name, NULL);
-            g_autoptr(GPtrArray) names = directory_list(inner, NULL);
-            if (!names || names->len > 0)
-                return g_steal_pointer(&inner);
-        }
+    PTR_EACH (const char, relative, nested) {
+        g_autofree char *inner = g_build_filename(path, relative, NULL);
+        g_autoptr(GPtrArray) names = directory_list(inner, NULL);
+        if (!names || names->len > 0)
+            return g_steal_pointer(&inner);
     }
     return NULL;
 }

@@ -3,6 +3,7 @@
 #include "backend/base/error.h"
 #include "backend/base/error_reason.h"
 #include "backend/base/io.h"
+#include "backend/base/mounts.h"
 #include "backend/base/program.h"
 #include "backend/base/text.h"
 #include "backend/storage/credentials.h"
@@ -10,12 +11,15 @@
 #include "backend/storage/image/qcow2.h"
 #include "backend/storage/image/snapshot_view.h"
 #include "backend/storage/tree/metadata.h"
+#include "backend/storage/tree/nested.h"
 #include "backend/storage/tree/subvolume.h"
+#include "backend/storage/tree/tree.h"
 #include "backend/wire/message.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/fs.h>
+#include <stdlib.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -175,14 +179,16 @@ static gboolean check_write_result(const char *path, int problem, GError **error
            wire_fail_cause(error, problem, WIRE_ERROR_STORAGE, "cannot write %s", path);
 }
 
-/* Copies a tree with cp, which may cross into subvolumes: dir_tree_read_inode_attrs() has
- * already shown that nothing is mounted inside `from`. cp drops extended attributes silently,
- * so they are compared afterwards. */
-static gboolean copy_tree_with_metadata(const char *from, const char *to, const json_t *extras,
-                                        const Job *job, GError **error)
+/* cp may cross into subvolumes: dir_tree_read_inode_attrs() has shown that nothing is mounted
+ * inside `from`. cp drops extended attributes silently, so they are compared afterwards. */
+gboolean storage_copy_tree(const char *from, const char *to, const Job *job, GError **error)
 {
     g_autofree char *content = g_build_filename(from, ".", NULL);
     const char *argv[] = {"cp", "--archive", "--reflink=auto", content, to, NULL};
+
+    g_autoptr(json_t) extras = dir_tree_read_inode_attrs(from, job, error);
+    if (!extras)
+        return FALSE;
 
     if (!dir_tree_precreate_btrfs_inodes(to, extras, error))
         return FALSE;
@@ -190,14 +196,9 @@ static gboolean copy_tree_with_metadata(const char *from, const char *to, const 
         return FALSE;
     if (!dir_tree_copy_xattrs(from, to, error))
         return FALSE;
-    return dir_tree_apply_inode_attrs(to, extras, job, error);
-}
-
-gboolean storage_copy_tree(const char *from, const char *to, const Job *job, GError **error)
-{
-    g_autoptr(json_t) extras = dir_tree_read_inode_attrs(from, job, error);
-    return extras && copy_tree_with_metadata(from, to, extras, job, error) &&
-           check_write_result(to, storage_flush_path_to_disk(to), error);
+    if (!dir_tree_apply_inode_attrs(to, extras, job, error))
+        return FALSE;
+    return check_write_result(to, storage_flush_path_to_disk(to), error);
 }
 
 static int open_directory(const char *path)
@@ -217,49 +218,61 @@ static gboolean is_subvolume(const char *path)
     return subvolume_fd_is_root(directory);
 }
 
-/* Creates a snapshot of from, or an empty subvolume if from is NULL. Returns 0 or an errno. */
-static int create_subvolume_or_snapshot(const char *path, const char *from)
+/* A snapshot would silently lack the files of such a mount. */
+static gboolean may_have_mounts_inside(const char *top)
 {
-    g_autofree char *above = g_path_get_dirname(path), *name = g_path_get_basename(path);
+    g_autofree char *real = realpath(top, NULL);
+    g_autoptr(GPtrArray) mounts = mounts_read(NULL);
+    if (!real || !mounts)
+        return TRUE;
+
+    g_autofree char *inside = g_strconcat(real, "/", NULL);
+    PTR_EACH (const Mount, mount, mounts)
+        if (g_str_has_prefix(mount->path, inside))
+            return TRUE;
+    return FALSE;
+}
+
+gboolean storage_copy_tree_to_subvolume(const char *from, const char *to, const Job *job,
+                                        GError **error)
+{
+    /* Unlike a failed snapshot, an existing tree must not be removed below. */
+    if (access(to, F_OK) == 0)
+        return check_write_result(to, EEXIST, error);
+
+    if (!may_have_mounts_inside(from) && nested_subvolumes_snapshot(from, to, job) == 0)
+        return TRUE;
+
+    /* Whatever prevents a snapshot, the files can be copied, or the copy says why not. */
+    if (!dir_tree_remove(to, error))
+        return FALSE;
+
+    g_autofree char *above = g_path_get_dirname(to), *name = g_path_get_basename(to);
     g_auto(Descriptor) folder = open_directory(above);
-    g_auto(Descriptor) source = from ? open_directory(from) : -1;
-    return from ? subvolume_snapshot(folder, name, source, FALSE)
-                : subvolume_create(folder, name);
+    if (!check_write_result(to, subvolume_create(folder, name), error))
+        return FALSE;
+    return storage_copy_tree(from, to, job, error);
 }
 
 gboolean storage_copy_tree_as_replacement(const char *from, const char *to, const char *model,
                                           const Job *job, GError **error)
 {
     g_autofree char *above = g_path_get_dirname(to);
-    g_autoptr(json_t) extras = dir_tree_read_inode_attrs(from, job, error);
-    if (!extras)
-        return FALSE;
-
-    gboolean subvolume = is_subvolume(model) && subvolume_path_is_on_btrfs(above);
-    /* Copy by btrfs snapshot only if the source is a subvolume without nested ones, which would
-     * become empty directories. Given a plain directory, older kernels snapshot the enclosing
-     * subvolume. */
-    gboolean at_once = subvolume && is_subvolume(from) &&
-                       !dir_tree_any_inode_has_attr(extras, "subvolume") &&
-                       !create_subvolume_or_snapshot(to, from);
-    if (!at_once) {
-        int problem = subvolume             ? create_subvolume_or_snapshot(to, NULL)
-                      : mkdir(to, 0700) < 0 ? errno
-                                            : 0;
-        if (!check_write_result(to, problem, error))
-            return FALSE;
-        if (!copy_tree_with_metadata(from, to, extras, job, error))
-            return FALSE;
+    if (!is_subvolume(model) || !subvolume_path_is_on_btrfs(above)) {
+        if (mkdir(to, 0700) < 0)
+            return check_write_result(to, errno, error);
+        return storage_copy_tree(from, to, job, error);
     }
 
-    guint64 limit = subvolume ? storage_subvolume_size_limit(model) : 0;
-    /* btrfs has already synced the snapshot. A paused guest need not wait for other files to
-     * sync. */
-    if (at_once && !limit)
+    if (!storage_copy_tree_to_subvolume(from, to, job, error))
+        return FALSE;
+
+    const guint64 limit = storage_subvolume_size_limit(model);
+    if (!limit)
         return TRUE;
 
-    g_auto(Descriptor) copy = limit ? open_directory(to) : -1;
-    if (limit && !check_write_result(to, subvolume_set_limit(copy, limit), error))
+    g_auto(Descriptor) copy = open_directory(to);
+    if (!check_write_result(to, subvolume_set_limit(copy, limit), error))
         return FALSE;
-    return check_write_result(to, storage_flush_path_to_disk(to), error);
+    return check_write_result(to, subvolume_commit(copy), error);
 }

@@ -41,6 +41,11 @@ gboolean storage_image_resize(const VolumeLocator *image, guint64 size, GError *
  * Preserves hard links, holes, extended attributes, ACLs, flags and nested subvolumes, or
  * fails. See tree/metadata.h for btrfs features. `from` must not change during the copy. */
 gboolean storage_copy_tree(const char *from, const char *to, const Job *job, GError **error);
+/* Like storage_copy_tree(), into a new subvolume `to` without a size limit. If `from` is a
+ * subvolume of the same btrfs, this takes snapshots and reads no file. A failure may leave a
+ * part of the copy. */
+gboolean storage_copy_tree_to_subvolume(const char *from, const char *to, const Job *job,
+                                        GError **error);
 /* Like storage_copy_tree(), into a new directory that can replace model: if model is a btrfs
  * subvolume, so is the copy, with the same limit. model and `to` must have the same parent. */
 gboolean storage_copy_tree_as_replacement(const char *from, const char *to, const char *model,

@@ -109,14 +109,6 @@ json_t *dir_tree_read_inode_attrs(const char *top, const Job *job, GError **erro
                : NULL;
 }
 
-gboolean dir_tree_any_inode_has_attr(const json_t *extras, const char *key)
-{
-    JSON_EACH (extra, extras)
-        if (wire_get_boolean(extra, key, FALSE))
-            return TRUE;
-    return FALSE;
-}
-
 /* ---- applying to the target ---- */
 
 /* Opens name in directory, and closes directory. Opens only regular files and directories. If

@@ -21,10 +21,6 @@
  * lack its files. */
 json_t *dir_tree_read_inode_attrs(const char *top, const Job *job, GError **error);
 
-/* Returns whether any entry from dir_tree_read_inode_attrs() has the flag `key`, e.g.
- * "subvolume". */
-gboolean dir_tree_any_inode_has_attr(const json_t *extras, const char *key);
-
 /* Creates the paths in `extras` that must exist before the file copy. Keeps existing ones. */
 gboolean dir_tree_precreate_btrfs_inodes(const char *top, const json_t *extras, GError **error);
 /* Applies the metadata from dir_tree_read_inode_attrs(). Call it last: it may make files

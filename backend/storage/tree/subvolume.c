@@ -80,6 +80,14 @@ int subvolume_enable_quotas(int directory)
     return ioctl(directory, BTRFS_IOC_QUOTA_CTL, &arguments) < 0 ? errno : 0;
 }
 
+int subvolume_commit(int directory)
+{
+    guint64 transaction = 0;
+    if (ioctl(directory, BTRFS_IOC_START_SYNC, &transaction) < 0)
+        return errno;
+    return ioctl(directory, BTRFS_IOC_WAIT_SYNC, &transaction) < 0 ? errno : 0;
+}
+
 /* Reads an item of the subvolume's quota group; if there is none, the output is unchanged. */
 static void read_btrfs_qgroup_item(int subvolume, guint32 type, void *item, size_t size)
 {

@@ -5,6 +5,7 @@
 #include "backend/base/io.h"
 #include "backend/base/program.h"
 #include "backend/base/text.h"
+#include "backend/storage/tree/nested.h"
 #include "backend/storage/tree/subvolume.h"
 
 #include <dirent.h>
@@ -237,13 +238,11 @@ gboolean dir_tree_remove(const char *path, GError **error)
 {
     struct stat status;
     g_autofree char *top = g_canonicalize_filename(path, NULL);
-    g_autofree char *above = g_path_get_dirname(top), *name = g_path_get_basename(top);
     if (lstat(top, &status) < 0 && errno == ENOENT)
         return TRUE;
 
     /* A subvolume is deleted in one step, which needs no free space within its quota. */
-    g_auto(Descriptor) folder = open(above, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (folder >= 0 && subvolume_fd_is_btrfs(folder) && subvolume_destroy(folder, name) == 0)
+    if (nested_subvolumes_destroy(top) == 0)
         return TRUE;
     return dir_tree_walk(top, clear_immutable_and_read_only, unlink_tree_entry, top, error);
 }

@@ -8,6 +8,8 @@ FILL = r"""set -e; cd "$1"; mkdir -p srv; cd srv
 btrfs -q subvolume create db; echo precious >db/f; btrfs qgroup limit 30M db
 odd=db/deep/$(printf 'a b\377'); mkdir db/deep; btrfs -q subvolume create "$odd"; echo inner >"$odd/f"
 btrfs -q subvolume snapshot -r db frozen
+mkdir sealed; btrfs -q subvolume create sealed/in; btrfs -q subvolume create sealed/in/most
+echo kept >sealed/in/most/f; btrfs property set sealed/in ro true; touch -d 2001-02-03 sealed; chattr +i sealed
 mkdir journal; chattr +C journal; echo log >journal/f
 echo x >tagged; setfattr -n user.tag -v one tagged; setfattr -n trusted.t -v two tagged
 setfattr -n security.capability -v 0x0100000200200000000000000000000000000000 tagged
@@ -20,12 +22,13 @@ echo fixed >db/fixed; chattr +i db/fixed; mkdir logs; echo line >logs/f; chattr 
 DESCRIBE = r"""cd "$1/srv"; export LC_ALL=C
 { find . ! -type d -printf '%p %y %m %U:%G %s %n %T@ %l\n'; find . -type d -printf '%p %m %U:%G\n'
   find . -type f -size -2 -exec md5sum {} +; getfattr -d -m - -e hex tagged shared
-  lsattr -dl db/fixed logs logs/f tagged | grep -oE '^[^ ]+|Immutable|Append_Only'
+  stat -c '%n %Y' sealed; lsattr -dl sealed db/fixed logs logs/f tagged | grep -oE '^[^ ]+|Immutable|Append_Only'
   [ "$(stat -c %b sparse)" -lt 100 ] && echo holes; } | sort | cat -v
 """
 # And what only btrfs can.
 DESCRIBE_BTRFS = r"""cd "$1/srv"; export LC_ALL=C
-{ find . -type d -inum 256; btrfs property get frozen ro; lsattr -dl journal journal/f packed
+{ find . -type d -inum 256; btrfs property get frozen ro; btrfs property get sealed/in ro
+  lsattr -dl journal journal/f packed
   btrfs qgroup show -rf --raw db | awk 'END { print "limit", $4 }'; } | sort | cat -v
 """
 
@@ -36,6 +39,10 @@ def root_of(rpc, guest):
 
 def limits(rpc):
     return {volume["name"]: volume["size"] for volume in rpc.call("storage.show", storage="fast")["volumes"]}
+
+
+def subvolume_field(lab, path, name):
+    return lab.sh(f"btrfs subvolume show {path} | sed -n 's/^\\s*{name}:\\s*//p'")
 
 
 def warnings(task):
@@ -87,7 +94,14 @@ def clones(lab, rpc, whole):
     is_whole("in a clone", lab, root, whole)
     same("it has the limit", 60 * MIB, limits(rpc)["rootdir/ct-101-disk-0"])
 
+    for part in ("", "/srv/db", "/srv/sealed/in/most"):
+        same(f"{part or '/'} is a btrfs snapshot of the original",
+             subvolume_field(lab, root_of(rpc, "box") + part, "UUID"), subvolume_field(lab, root + part, "Parent UUID"))
+
     lab.sh(f"mount -t tmpfs none {root}/tmp")
+    refused("a clone does not leave a mount behind", "state", f"mounted on {root}/tmp", rpc, "guest.clone",
+            guest="twin", name="third")
+    refused("nor does a snapshot", "state", f"mounted on {root}/tmp", rpc, "guest.snapshot", guest="twin", name="no")
     refused("a mount in it is not left behind", "state", f"mounted on {root}/tmp", rpc, "guest.disk_move",
             guest="twin", disk="/", storage="local")
     lab.sh(f"umount {root}/tmp; mkdir /srv/poor; mount -t ramfs none /srv/poor")

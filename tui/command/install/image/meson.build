@@ -15,4 +15,4 @@ command_sources += files(
 
 # For dir_tree_remove(): a build without the agent has no storage library.
 tree_folder = meson.project_source_root() / 'backend/storage/tree'
-command_sources += files(tree_folder / 'tree.c', tree_folder / 'subvolume.c')
+command_sources += files(tree_folder / 'tree.c', tree_folder / 'nested.c', tree_folder / 'subvolume.c')
