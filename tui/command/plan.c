@@ -26,7 +26,7 @@ static gboolean has_dry_run(const Command *command)
 
     const WireMethod *method = command_find_rpc_method(command);
     if (!wire_parameter_find(method, "guest"))
-        return g_str_equal(method->name, "guest.update_all");
+        return method->cluster_wide && wire_parameter_find(method, "guests");
     return method->audited && (method->task || g_str_equal(command->noun, "ha"));
 }
 
