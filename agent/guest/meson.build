@@ -99,6 +99,7 @@ agent_sources += files(
   'steps/params.c',
   'steps/provision.c',
   'steps/start.c',
+  'steps/template.c',
   'steps/vnets.c',
   'steps/volumes.c',
 )

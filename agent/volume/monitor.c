@@ -7,6 +7,7 @@
 #include "agent/guest/inventory/guests_private.h"
 #include "agent/guest/inventory/settings.h"
 #include "agent/guest/rules/admission.h"
+#include "agent/rpc/request.h"
 #include "agent/storage/catalog.h"
 #include "agent/storage/owner.h"
 #include "agent/storage/query.h"
@@ -19,17 +20,20 @@
 #include "backend/storage/drivers/files.h"
 #include "backend/storage/filesystem/layer.h"
 #include "backend/storage/handle.h"
+#include "backend/storage/template_cache.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/results.h"
+#include "backend/wire/params/volume.h"
 #include "backend/wire/values/volume_name.h"
 
 enum { FIRST_SECONDS = 3, EVERY_SECONDS = 30, LIST_SECONDS = 20, DEADLINE = 25000 /* ms */ };
+enum { ROUNDS_PER_DAY = 86400 / EVERY_SECONDS };
 enum { FULL_RAISE = 90, FULL_CLEAR = 85 /* percent */ };
 
 struct VolumeMonitor {
     Agent *agent;
     VolumeUsage *usage;
-    guint timer, records_watch, guests_watch, index_watch;
+    guint rounds, timer, records_watch, guests_watch, index_watch;
     gboolean is_index_renewed; /* no guest has changed since */
     gint64 started;            /* seconds since 1970 */
     json_t *seen;    /* set of storages whose orphans from before `started` have records */
@@ -40,6 +44,7 @@ typedef struct {
     VolumeMonitor *survey;
     char *storage;
     json_t *catalog; /* read before listing volumes, so records added later are not dropped */
+    json_t *expired; /* the worker adds the templates' caches that are to go */
 } Listing;
 
 static void volume_list_query_free(gpointer data)
@@ -47,6 +52,7 @@ static void volume_list_query_free(gpointer data)
     Listing *listing = data;
     g_free(listing->storage);
     json_decref(listing->catalog);
+    json_decref(listing->expired);
     g_free(listing);
 }
 
@@ -93,7 +99,29 @@ static gboolean record_owner_of_orphaned_volume(const Agent *agent, const json_t
 static gpointer run_volume_list(gpointer data, GError **error)
 {
     const Listing *listing = data;
-    return storage_run_query("list", listing->storage, listing->catalog, LIST_SECONDS, error);
+    json_t *answer =
+        storage_run_query("list", listing->storage, listing->catalog, LIST_SECONDS, error);
+
+    WIRE_EACH (volume_item, volume, storage_show_result(answer).volumes)
+        if (template_cache_has_expired(listing->storage, volume.name))
+            wire_array_add_printf(listing->expired, "%s:%s", listing->storage, volume.name);
+    return answer;
+}
+
+static void on_deletion_started(const json_t *result, const GError *error, gpointer user)
+{
+    if (error)
+        g_debug("the cache of a template cannot expire yet: %s", error->message);
+}
+
+static void delete_expired_caches(const Listing *listing)
+{
+    STRINGS_EACH (volume, wire_strings_from_json(listing->expired)) {
+        const VolumeDeleteParams params = {.volume = volume, .confirm = volume};
+        request_dispatch_as_agent(listing->survey->agent, "cache", "volume.delete",
+                                  volume_delete_params_json(&params), on_deletion_started,
+                                  NULL);
+    }
 }
 
 static void on_volumes_listed(gpointer result, const GError *error, gpointer user)
@@ -102,6 +130,8 @@ static void on_volumes_listed(gpointer result, const GError *error, gpointer use
     g_autoptr(json_t) answer = result, present = json_object();
     if (!answer)
         return;
+
+    delete_expired_caches(listing);
 
     const VolumeMonitor *survey = listing->survey;
     const gboolean is_new = !json_object_get(survey->seen, listing->storage);
@@ -229,7 +259,7 @@ static void start_volume_listing_in_worker(VolumeMonitor *survey, const char *st
         return;
 
     Listing *listing = g_new(Listing, 1);
-    *listing = (Listing){survey, g_strdup(storage), json_deep_copy(catalog)};
+    *listing = (Listing){survey, g_strdup(storage), json_deep_copy(catalog), json_array()};
     g_autofree char *key = g_strconcat("survey of ", storage, NULL);
     worker_submit(survey->agent->workers, &(WorkerJob){.key = key,
                                                        .deadline = DEADLINE,
@@ -264,13 +294,14 @@ static gboolean on_volume_scan_timer(gpointer user)
             alarms_clear(agent->alarms, PROBLEM_VOLUME_FULL, volume);
     }
 
+    const gboolean lists_all = ++survey->rounds % ROUNDS_PER_DAY == 0;
     JSON_MEMBERS (name, document, catalog) {
         const StorageDocument storage = storage_document(document);
         const StorageDriver *driver = storage_driver_find(storage.kind);
-        gboolean is_new = driver && !json_object_get(survey->seen, name) &&
+        gboolean is_due = driver && (lists_all || !json_object_get(survey->seen, name)) &&
                           (storage_allows_content(document, driver, STORAGE_IMAGES) ||
                            storage_allows_content(document, driver, STORAGE_ROOTDIR));
-        if (is_new || json_object_get(due, name) || storage.volumes)
+        if (is_due || json_object_get(due, name) || storage.volumes)
             start_volume_listing_in_worker(survey, name, catalog);
     }
     return G_SOURCE_REMOVE;

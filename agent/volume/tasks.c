@@ -23,6 +23,7 @@
 #include "backend/storage/filesystem/layer.h"
 #include "backend/storage/handle.h"
 #include "backend/storage/snapshot.h"
+#include "backend/storage/template_cache.h"
 #include "backend/wire/params/volume.h"
 #include "backend/wire/values/volume_name.h"
 
@@ -102,6 +103,10 @@ static gboolean create_volume(const TaskRequest *request, const VolumeCreatePara
         return FALSE;
 
     g_autofree char *name = driver->new_volume_name(&spec);
+    if (template_cache_is_name(name))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "name",
+                               "the name %s is reserved for a template's cache", spec.name);
+
     g_autoptr(json_t) journal = volume_names_json(&(VolumeNames){.volume = name});
     if (!storage_check_new_name_unused(driver, &storage, &spec, error))
         return FALSE;
@@ -251,6 +256,9 @@ static gboolean delete_snapshot(const TaskRequest *request, const VolumeHandle *
 static gboolean delete_volume(const TaskRequest *request, const VolumeHandle *volume,
                               const Job *job, GError **error)
 {
+    if (template_cache_is_name(volume->volume))
+        return template_cache_delete(volume, error);
+
     if (!volume->driver->delete_volume(&volume->storage, volume->volume, error))
         return FALSE;
     guest_volume_clear_owner(request, volume->storage.name, volume->volume);
@@ -340,6 +348,10 @@ static gboolean run_task_on_unused_volume(const TaskRequest *request, const Job 
 
     if (!open_volume(request, &volume, error))
         return FALSE;
+    if (template_cache_is_name(volume.volume) && variant->operation != STORAGE_CAN_DELETE)
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "volume",
+                               "%s is a template's cache: it can only be copied or deleted",
+                               volume.volume);
     if (!storage_driver_check_support(volume.driver, volume.address.format, variant->operation,
                                       FALSE, error))
         return FALSE;

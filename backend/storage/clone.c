@@ -440,6 +440,30 @@ static gboolean choose_filesystem_size(VolumeSpec *spec, const VolumeHandle *fro
     return TRUE;
 }
 
+static gboolean copy_filesystem_of_template(const StorageDriver *driver,
+                                            const StorageConfig *storage, VolumeSpec spec,
+                                            const StorageOrigin *origin, const Job *job,
+                                            GError **error)
+{
+    if (!choose_filesystem_size(&spec, NULL, job, error))
+        return FALSE;
+    if (!ext4_layer_copy_container_volume(storage, &spec, origin, job, error))
+        return FALSE;
+    if (spec.size == origin->volume->size)
+        return TRUE;
+
+    g_auto(VolumeHandle) copy = {driver, *storage, driver->new_volume_name(&spec)};
+    if (!driver->locate(storage, copy.volume, &copy.address, error))
+        return FALSE;
+    if (!ext4_layer_open_raw_volume(&copy, error))
+        return FALSE;
+    if (!driver->resize(&copy, spec.size, error))
+        return FALSE;
+
+    storage_warn_if_overcommitted(&copy, 0, spec.size, job);
+    return TRUE;
+}
+
 /* A full thin pool stops all of its guests, so check that the data fits before copying to one.
  * On a file system only the copy would fail. */
 gboolean storage_create_volume(const StorageDriver *driver, const StorageConfig *storage,
@@ -451,6 +475,8 @@ gboolean storage_create_volume(const StorageDriver *driver, const StorageConfig 
     guint64 size = origin ? from->size : 0, left = G_MAXUINT64, data = 0;
     gboolean formats = spec->format == STORAGE_TREE && ext4_layer_uses_raw_volumes(driver);
 
+    if (formats && from && origin->is_template_cache)
+        return copy_filesystem_of_template(driver, storage, *spec, origin, job, error);
     if (formats && from && from->lower)
         return ext4_layer_copy_container_volume(storage, spec, origin, job, error);
     if (formats && !choose_filesystem_size(&thin, from, job, error))

@@ -20,6 +20,8 @@ typedef struct {
     const char *snapshot; /* snapshot to copy; NULL: the current data, which must not change */
     gboolean linked;      /* make a linked clone: same storage only, and `snapshot` is NULL */
     gboolean history;     /* also copy the volume's snapshots; see storage_check_can_send() */
+    /* Its files are on disk and never change. The copy gets its own spec's size. */
+    gboolean is_template_cache;
 } StorageOrigin;
 
 /* Checks that the volume supports a linked clone, and sets *format to the clone's format. */

@@ -19,6 +19,7 @@
 #include "backend/storage/drivers/files.h"
 #include "backend/storage/filesystem/layer.h"
 #include "backend/storage/handle.h"
+#include "backend/storage/template_cache.h"
 #include "backend/storage/tree/tree.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
@@ -136,6 +137,11 @@ static gboolean find_volume_to_attach(const GuestCreation *task, const GuestSpec
 
     if (!guest_volumes_find_disk(guest.catalog, unused ? unused : text, address, error))
         return FALSE;
+    if (address->path && template_cache_is_name(address->path))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "volume",
+                               "%s is a template's cache, which all new containers would get "
+                               "with this guest's files: attach a copy ('gantry volume copy')",
+                               text);
     if ((address->format == STORAGE_TREE) != (task->driver->volume_format == STORAGE_TREE))
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "volume", "the volume %s is %s", text,
                                address->format == STORAGE_TREE
@@ -370,8 +376,13 @@ static gboolean create_disk_volume(GuestCreation *task, GuestSpec *spec, GuestDi
         !find_iso_image_or_template(task, disk->image, field, content, !old, &image, error))
         return FALSE;
 
+    if (tree && !task->volumes.plan)
+        disk->archive = guest_spec_strdup(spec, image.path);
+
     gboolean made;
-    if (disk->image && !tree && !task->volumes.plan) /* opening an image may unpack it */
+    if (disk->archive && !old && g_strcmp0(disk->path, "/") == 0)
+        made = guest_volumes_create_root(&task->volumes, storage, volume, disk, address, error);
+    else if (disk->image && !tree && !task->volumes.plan) /* opening an image may unpack it */
         made = import_disk(task, storage, volume, &image, spec->iso_as_disk, address, error);
     else
         made =
@@ -382,9 +393,6 @@ static gboolean create_disk_volume(GuestCreation *task, GuestSpec *spec, GuestDi
     disk->fresh = tree;
     if (task->volumes.plan)
         return TRUE;
-
-    if (tree)
-        disk->archive = guest_spec_strdup(spec, image.path);
 
     if (tree && g_strcmp0(disk->format, "raw") == 0 &&
         !ext4_layer_is_container_mount(address->path))

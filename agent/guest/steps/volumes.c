@@ -8,6 +8,7 @@
 #include "agent/guest/rules/quota.h"
 #include "agent/guest/rules/room.h"
 #include "agent/guest/rules/tenant.h"
+#include "agent/guest/steps/template.h"
 #include "agent/storage/owner.h"
 #include "agent/storage/references.h"
 #include "agent/store/retired.h"
@@ -380,9 +381,44 @@ gboolean guest_volumes_check_planned_room(const GuestVolumes *volumes, GError **
     return TRUE;
 }
 
-gboolean guest_volumes_copy(GuestVolumes *volumes, const char *storage, const char *use,
-                            VolumeSpec spec, const StorageOrigin *origin,
-                            VolumeLocator *address, GError **error)
+static gboolean make_volume(GuestVolumes *volumes, const StorageDriver *driver,
+                            const StorageConfig *storage, const char *use, VolumeSpec spec,
+                            const StorageOrigin *origin, VolumeLocator *address, GError **error)
+{
+    GuestKind kind;
+    if (volumes->in_folder && g_str_equal(use, "disk"))
+        (void)guest_id_parse(volumes->guest, &kind, &spec.folder);
+    g_autofree char *name = find_free_name(driver, storage, volumes, use, spec, error);
+    if (!name)
+        return FALSE;
+
+    spec.name = name;
+    g_autofree char *volume = driver->new_volume_name(&spec);
+    if (!record_volume_in_journal(volumes, storage, volume, name, origin, error))
+        return FALSE;
+
+    job_log(volumes->job, "creating %s:%s", storage->name, volume);
+    g_autoptr(GError) failure = NULL;
+    if (storage_create_volume(driver, storage, &spec, origin, volumes->job, &failure)) {
+        if (spec.format == STORAGE_TREE)
+            guest_volumes_warn_if_size_unenforced(volumes->job, driver, storage, volume,
+                                                  spec.size);
+        return driver->locate(storage, volume, address, error);
+    }
+
+    /* Another process took the name first, so this task must not remove that volume. */
+    json_t *list = json_object_get(volumes->note, "volumes");
+    if (g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_STATE) &&
+        json_array_remove(list, json_array_size(list) - 1) == 0)
+        (void)job_save_journal(volumes->job, volumes->note, NULL);
+    return wire_pass(error, &failure);
+}
+
+/* At most one of origin and root is not NULL. */
+static gboolean admit_and_make_volume(GuestVolumes *volumes, const char *storage,
+                                      const char *use, VolumeSpec spec,
+                                      const StorageOrigin *origin, GuestDiskSpec *root,
+                                      VolumeLocator *address, GError **error)
 {
     StorageConfig config;
     StorageContent content = spec.format == STORAGE_TREE ? STORAGE_ROOTDIR : STORAGE_IMAGES;
@@ -430,34 +466,34 @@ gboolean guest_volumes_copy(GuestVolumes *volumes, const char *storage, const ch
         return TRUE;
     }
 
-    GuestKind kind;
-    if (volumes->in_folder && g_str_equal(use, "disk"))
-        (void)guest_id_parse(volumes->guest, &kind, &spec.folder);
-    g_autofree char *name = find_free_name(driver, &config, volumes, use, spec, error);
-    if (!name)
-        return FALSE;
-    spec.name = name;
-    g_autofree char *volume = driver->new_volume_name(&spec);
-    if (!record_volume_in_journal(volumes, &config, volume, name, origin, error))
-        return FALSE;
-    job_log(volumes->job, "creating %s:%s", config.name, volume);
-    g_autoptr(GError) failure = NULL;
-    if (storage_create_volume(driver, &config, &spec, origin, volumes->job, &failure)) {
-        if (spec.format == STORAGE_TREE)
-            guest_volumes_warn_if_size_unenforced(volumes->job, driver, &config, volume,
-                                                  spec.size);
-        return driver->locate(&config, volume, address, error);
+    g_auto(TemplateCache) cache = {0};
+    if (root) {
+        if (!guest_template_open_cache(volumes, driver, &config, &spec, root->archive, &cache,
+                                       error))
+            return FALSE;
+        root->is_from_cache = cache.origin.volume != NULL;
+        origin = root->is_from_cache ? &cache.origin : NULL;
     }
+
+    if (make_volume(volumes, driver, &config, use, spec, origin, address, error))
+        return TRUE;
 
     if (counts) /* the caller may try again */
         guest_footprint_set_volume(volumes->after, volumes->catalog, placeholder, 0);
+    return FALSE;
+}
 
-    /* Another process took the name first, so this task must not remove that volume. */
-    json_t *list = json_object_get(volumes->note, "volumes");
-    if (g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_STATE) &&
-        json_array_remove(list, json_array_size(list) - 1) == 0)
-        (void)job_save_journal(volumes->job, volumes->note, NULL);
-    return wire_pass(error, &failure);
+gboolean guest_volumes_copy(GuestVolumes *volumes, const char *storage, const char *use,
+                            VolumeSpec spec, const StorageOrigin *origin,
+                            VolumeLocator *address, GError **error)
+{
+    return admit_and_make_volume(volumes, storage, use, spec, origin, NULL, address, error);
+}
+
+gboolean guest_volumes_create_root(GuestVolumes *volumes, const char *storage, VolumeSpec spec,
+                                   GuestDiskSpec *root, VolumeLocator *address, GError **error)
+{
+    return admit_and_make_volume(volumes, storage, "disk", spec, NULL, root, address, error);
 }
 
 gboolean guest_volumes_create(GuestVolumes *volumes, const char *storage, const char *use,
@@ -515,6 +551,9 @@ gboolean guest_volumes_delete_journal_listed(const TaskRequest *request, const j
         return FALSE;
 
     const json_t *catalog = json_object_get(request->settings, "storages");
+    if (!guest_template_recover(catalog, note, error))
+        return FALSE;
+
     WIRE_EACH (entry_of, entry, json_object_get(note, "volumes")) {
         StorageConfig config;
         g_auto(VolumeLocator) address = {0};

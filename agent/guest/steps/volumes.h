@@ -51,6 +51,10 @@ gboolean guest_volumes_copy(GuestVolumes *volumes, const char *storage, const ch
 gboolean guest_volumes_create(GuestVolumes *volumes, const char *storage, const char *use,
                               VolumeSpec spec, const VolumeLocator *from,
                               VolumeLocator *address, GError **error);
+/* Creates the volume for a root that is to have the files of root->archive. It is empty, unless
+ * this sets root->is_from_cache (template.h). */
+gboolean guest_volumes_create_root(GuestVolumes *volumes, const char *storage, VolumeSpec spec,
+                                   GuestDiskSpec *root, VolumeLocator *address, GError **error);
 /* Ends a plan: warns the job of each storage that may be too small for the planned volumes. */
 void guest_volumes_warn_of_shortages(const GuestVolumes *volumes);
 /* Like guest_volumes_warn_of_shortages(), but fails where a storage would refuse the volumes.

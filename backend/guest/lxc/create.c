@@ -12,6 +12,7 @@
 #include "backend/guest/lxc/spec/raw.h"
 #include "backend/guest/lxc/spec/spec.h"
 #include "backend/guest/lxc/template/architecture.h"
+#include "backend/guest/lxc/template/cache.h"
 #include "backend/guest/lxc/template/image.h"
 #include "backend/guest/lxc/template/volumes.h"
 
@@ -101,14 +102,29 @@ gboolean lxc_undo_partial_create(const GuestSettings *settings, const char *nati
     return TRUE;
 }
 
+static gboolean check_suits_system(GuestSpec *spec, GError **error)
+{
+    spec->oci_image = spec->oci_digest = spec->oci_config = NULL; /* of a copied spec */
+    return guest_application_check_applies(spec, error);
+}
+
 static gboolean fill_root(const GuestDiskSpec *root, const LxcSubidRange *mapping,
                           GuestSpec *spec, const Job *job, GError **error)
 {
+    if (root->is_from_cache) {
+        gboolean is_oci = FALSE;
+        if (!lxc_cache_adopt_copy(root, spec, &is_oci, job, error))
+            return FALSE;
+        if (is_oci)
+            return TRUE;
+        return check_suits_system(spec, error);
+    }
+
+    if (chown(root->source, mapping->first, mapping->first) < 0)
+        return fail_cannot_create_path(root->source, error);
     if (lxc_image_is_oci(root->archive))
         return lxc_oci_unpack(root->source, root->archive, mapping, spec, job, error);
-
-    spec->oci_image = spec->oci_digest = spec->oci_config = NULL; /* of a copied spec */
-    if (!guest_application_check_applies(spec, error))
+    if (!check_suits_system(spec, error))
         return FALSE;
     return lxc_unpack_template(root->source, root->archive, mapping, job, error);
 }
@@ -139,8 +155,6 @@ gboolean lxc_create(const GuestSettings *settings, const char *native, GuestSpec
 
     if (spec->unprivileged && !lxc_subid_range_ensure(&mapping, job, error))
         return FALSE;
-    if (chown(root->source, mapping.first, mapping.first) < 0)
-        return fail_cannot_create_path(root->source, error);
     if (!fill_root(root, &mapping, spec, job, error))
         return FALSE;
 

@@ -59,6 +59,7 @@ guest_sources += files(
   'spec/raw.c',
   'spec/spec.c',
   'template/architecture.c',
+  'template/cache.c',
   'template/changes.c',
   'template/fetch.c',
   'template/image.c',

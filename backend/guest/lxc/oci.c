@@ -3,7 +3,6 @@
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/base/program.h"
-#include "backend/guest/lxc/template/image.h"
 #include "backend/guest/spec/application.h"
 #include "backend/wire/message.h"
 #include "backend/wire/values/variables.h"
@@ -272,15 +271,11 @@ static gboolean set_up_application(const LxcRootfs *root, GuestSpec *spec, const
     return lxc_rootfs_write_file(root, "etc/resolv.conf", 0644, "", error);
 }
 
-gboolean lxc_oci_unpack(const char *root, const char *template, const LxcSubidRange *mapping,
+gboolean lxc_oci_set_up(const char *root, const char *template, const LxcImage *image,
                         GuestSpec *spec, const Job *job, GError **error)
 {
     g_autoptr(GString) busybox = read_static_busybox(error);
     if (!busybox)
-        return FALSE;
-
-    g_autoptr(LxcImage) image = lxc_image_unpack(root, template, mapping, job, error);
-    if (!image)
         return FALSE;
 
     g_autoptr(LxcRootfs) rootfs = lxc_rootfs_open(root, error);
@@ -292,4 +287,16 @@ gboolean lxc_oci_unpack(const char *root, const char *template, const LxcSubidRa
     if (!set_image_fields(spec, template, image, error))
         return FALSE;
     return set_up_application(rootfs, spec, job, error);
+}
+
+gboolean lxc_oci_unpack(const char *root, const char *template, const LxcSubidRange *mapping,
+                        GuestSpec *spec, const Job *job, GError **error)
+{
+    if (!lxc_oci_check_busybox(error)) /* before a long download */
+        return FALSE;
+
+    g_autoptr(LxcImage) image = lxc_image_unpack(root, template, mapping, job, error);
+    if (!image)
+        return FALSE;
+    return lxc_oci_set_up(root, template, image, spec, job, error);
 }

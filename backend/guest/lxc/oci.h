@@ -7,6 +7,7 @@
 
 #include "backend/guest/lxc/root.h"
 #include "backend/guest/lxc/rootfs.h"
+#include "backend/guest/lxc/template/image.h"
 #include "backend/guest/spec/spec.h"
 
 /* Path of busybox in the rootfs; its presence marks a container made from an OCI image. */
@@ -23,6 +24,9 @@
  * `image` if that is set. The variables in the field `lxc` move to `env`. If the image runs
  * /sbin/init, the spec is no application afterwards. Blocks. */
 gboolean lxc_oci_unpack(const char *root, const char *template, const LxcSubidRange *mapping,
+                        GuestSpec *spec, const Job *job, GError **error);
+/* The same for a root that has the image's files already. */
+gboolean lxc_oci_set_up(const char *root, const char *template, const LxcImage *image,
                         GuestSpec *spec, const Job *job, GError **error);
 
 /* Gives an application's root that another program has unpacked what the init needs. Fails like

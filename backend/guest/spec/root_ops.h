@@ -24,6 +24,10 @@ typedef struct GuestRootOps {
                                const GuestDiskSpec *disk, const Job *job, GError **error);
     /* Returns a new GuestRootImage for docker://REFERENCE, or for the path of an archive. */
     json_t *(*inspect_image)(const char *template, const Job *job, GError **error);
+    /* Unpacks any template into an empty directory. GuestDriver.create takes a copy of that as
+     * a root with `is_from_cache`. */
+    gboolean (*unpack_for_cache)(const char *root, const char *template, gboolean unprivileged,
+                                 const Job *job, GError **error);
 
     /* Fails with WIRE_ERROR_STATE unless the guest is an application from an OCI image. The
      * functions below take only a spec that has passed. */

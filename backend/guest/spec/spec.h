@@ -60,6 +60,7 @@ typedef struct GuestDiskSpec {
     guint64 unenforced_size;
     struct GuestDiskSpec *backing; /* the backing image, if the definition names it */
     const char *archive; /* for GuestDriver.create: template archive to unpack as the rootfs */
+    bool is_from_cache;  /* the root has that template's files already */
     bool fresh;          /* a container's volume that this task has created */
     bool takes_files; /* a fresh volume starts with the files of the directory that it covers */
 } GuestDiskSpec;

@@ -746,6 +746,8 @@ static gboolean zfs_receive(const VolumeHandle *volume, const char *snapshot, co
         if (!remove_refquota(volume, error))
             return FALSE;
     } else {
+        if (!promote_clone_before_delete(&volume->storage, volume->volume, error))
+            return FALSE;
         if (!destroy_dataset(&volume->storage, volume->volume, error))
             return FALSE;
     }

@@ -9,6 +9,7 @@
 #include "backend/storage/handle.h"
 #include "backend/storage/image/copy.h"
 #include "backend/storage/snapshot.h"
+#include "backend/storage/template_cache.h"
 #include "backend/storage/tool.h"
 #include "backend/storage/tree/tree.h"
 #include "backend/wire/message.h"
@@ -17,7 +18,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define NAME "ct-[0-9]+-disk-[0-9]+"
+#define NAME "(?:ct-[0-9]+-disk-[0-9]+|" TEMPLATE_CACHE_PATTERN ")"
 #define RAW  ".ext4"
 #define VIEW "-view" /* a temporary clone, through which a snapshot is read */
 /* Directory with each storage's saved kind and parameters, for
@@ -33,8 +34,9 @@
 
 static gboolean name_matches(const char *pattern, const char *text)
 {
-    return strstr(text, "ct-") &&
-           g_regex_match_simple(pattern, text, G_REGEX_RAW | G_REGEX_DOLLAR_ENDONLY, 0);
+    if (!strstr(text, "ct-") && !strstr(text, TEMPLATE_CACHE_PREFIX))
+        return FALSE;
+    return g_regex_match_simple(pattern, text, G_REGEX_RAW | G_REGEX_DOLLAR_ENDONLY, 0);
 }
 
 static gboolean is_container_volume_name(const char *volume)
@@ -529,7 +531,7 @@ gboolean ext4_layer_copy_container_volume(const StorageConfig *storage, const Vo
      * the same template keep the source mounted. */
     const gboolean unmountable = filesystem_image_storage_is_full(&blocks.volume->address) &&
                                  filesystem_release_mount(origin->volume->address.path);
-    if (!origin->snapshot && !unmountable) {
+    if (!origin->snapshot && !origin->is_template_cache && !unmountable) {
         if (!ext4_layer_acquire_volume_mount(origin->volume->address.path, error))
             return FALSE;
         if (!flush_volume(origin->volume, error))

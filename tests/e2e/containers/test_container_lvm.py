@@ -4,6 +4,7 @@
 """test_container_lvm.py - a container on LVM thin and on thick LVM."""
 import kernel_lab
 from block_containers import Site
+from caching import Cached
 from lib import same
 
 
@@ -14,6 +15,9 @@ def test(lab):
     site = Site(lab, lab.start_agent(), template)
     site.rpc.call("storage.add", storage="local", kind="dir", path="/var/lib/libvirt/images")
     site.rpc.call("storage.add", storage="thin", kind="lvmthin", group="fast", pool="pool")
+    cached = Cached(lab, site.rpc, template)
+    cached.life("thin", disk=1 << 30, unprivileged=False)
+    cached.grows("thin", unprivileged=False)
     site.create("thin")
     site.grows()
     site.snapshots()

@@ -13,6 +13,7 @@
 #include "backend/guest/lxc/spec/config.h"
 #include "backend/guest/lxc/spec/mounts.h"
 #include "backend/guest/lxc/spec/spec.h"
+#include "backend/guest/lxc/template/cache.h"
 #include "backend/guest/lxc/template/image.h"
 #include "backend/guest/lxc/template/init_script.h"
 #include "backend/guest/lxc/template/survey.h"
@@ -204,6 +205,7 @@ static void settle(const char *native)
 const GuestRootOps guest_root_ops_lxc = {
     .prepare_volume = lxc_volumes_prepare_added,
     .inspect_image = inspect_image,
+    .unpack_for_cache = lxc_cache_fill,
     .check_replaceable = check_replaceable,
     .get_owner = get_owner,
     .survey = lxc_survey_root,

@@ -1,0 +1,103 @@
+#include "backend/guest/lxc/template/cache.h"
+
+#include "backend/base/error.h"
+#include "backend/base/size.h"
+#include "backend/guest/lxc/oci.h"
+#include "backend/storage/tree/tree.h"
+#include "backend/wire/message.h"
+
+#define FACTS_FILE ".gantry-cache"
+
+/* bytes: what the files take. digest, config: those of an OCI image. */
+#define CACHE_FACTS(X) X(INTEGER, bytes) X(STRING, digest) X(JSON, config)
+WIRE_STRUCT(CacheFacts, cache_facts, CACHE_FACTS)
+
+/* image may be NULL. */
+static gboolean write_facts(const char *root, const LxcImage *image, GError **error)
+{
+    guint64 bytes = 0;
+    if (!dir_tree_disk_usage(root, &bytes, error))
+        return FALSE;
+
+    g_autoptr(LxcRootfs) rootfs = lxc_rootfs_open(root, error);
+    if (!rootfs)
+        return FALSE;
+
+    /* The template's own may be a link to another of its files. */
+    if (!lxc_rootfs_remove(rootfs, FACTS_FILE, error))
+        return FALSE;
+
+    CacheFacts facts = {.bytes = (gint64)bytes};
+    if (image) {
+        facts.digest = image->digest;
+        facts.config = image->config;
+    }
+    g_autoptr(json_t) json = cache_facts_json(&facts);
+    g_autofree char *text = json_dumps(json, JSON_COMPACT);
+    return lxc_rootfs_write_file(rootfs, FACTS_FILE, 0600, text, error);
+}
+
+gboolean lxc_cache_fill(const char *root, const char *template, gboolean unprivileged,
+                        const Job *job, GError **error)
+{
+    LxcSubidRange mapping = {0};
+    if (unprivileged && !lxc_subid_range_ensure(&mapping, job, error))
+        return FALSE;
+
+    if (!lxc_image_is_oci(template)) {
+        if (!lxc_unpack_template(root, template, &mapping, job, error))
+            return FALSE;
+        return write_facts(root, NULL, error);
+    }
+
+    g_autoptr(LxcImage) image = lxc_image_unpack(root, template, &mapping, job, error);
+    if (!image)
+        return FALSE;
+    return write_facts(root, image, error);
+}
+
+/* A storage's limit stops only further writes. */
+static gboolean check_fits(const GuestDiskSpec *disk, gint64 bytes, GError **error)
+{
+    if (!disk->size || bytes < disk->size)
+        return TRUE;
+
+    g_autofree char *needed = size_format((guint64)bytes);
+    g_autofree char *size = size_format((guint64)disk->size);
+    return wire_fail_field(error, WIRE_ERROR_FAILED, "disk",
+                           "the template needs %s, and does not fit into a root disk of %s: "
+                           "make the disk larger",
+                           needed, size);
+}
+
+gboolean lxc_cache_adopt_copy(const GuestDiskSpec *disk, GuestSpec *spec, gboolean *is_oci,
+                              const Job *job, GError **error)
+{
+    g_autoptr(LxcRootfs) rootfs = lxc_rootfs_open(disk->source, error);
+    if (!rootfs)
+        return FALSE;
+
+    g_autofree char *text = lxc_rootfs_read_file(rootfs, FACTS_FILE, error);
+    if (!text)
+        return FALSE;
+
+    g_autoptr(json_t) json = json_loads(text, 0, NULL);
+    const CacheFacts facts = cache_facts(json);
+    if (!facts.bytes)
+        return wire_fail(error, WIRE_ERROR_STORAGE,
+                         "the cache of %s is damaged: find it with 'gantry volume ls', delete "
+                         "it, and try again",
+                         disk->archive);
+    if (!check_fits(disk, facts.bytes, error))
+        return FALSE;
+    if (!lxc_rootfs_remove(rootfs, FACTS_FILE, error))
+        return FALSE;
+
+    *is_oci = facts.digest != NULL;
+    if (!facts.digest)
+        return TRUE;
+
+    g_autofree char *digest = g_strdup(facts.digest);
+    const LxcImage image = {digest, json_object_get(json, "config")};
+    return lxc_oci_set_up(disk->source, disk->archive, &image, spec, job, error);
+}
