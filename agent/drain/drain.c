@@ -24,6 +24,7 @@
 #include "agent/drain/private.h"
 #include "agent/guest/lifecycle/orphans.h"
 #include "agent/ha/manager/manager.h"
+#include "agent/ha/placement/status.h"
 #include "agent/migration/outgoing/outgoing.h"
 #include "agent/task/config.h"
 #include "agent/task/kind.h"

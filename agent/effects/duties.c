@@ -3,7 +3,7 @@
 #include "agent/backup/job/jobs.h"
 #include "agent/backup/selection.h"
 #include "agent/backup/storage.h"
-#include "agent/ha/manager/private.h"
+#include "agent/ha/manager/manager.h"
 #include "agent/ha/placement/rules.h"
 #include "agent/replication/document.h"
 #include "agent/site/ledger.h"
@@ -61,17 +61,17 @@ static json_t *read_folder(const DutiesView *view, const char *folder)
 
 static void prepare_placement(DutiesView *view)
 {
-    const HaManager *manager = view->agent->ha;
+    const HaPlacer *placer = ha_manager_get_placer(view->agent->ha);
     const json_t *rules = json_object_get(view->documents, HA_RULES_PATH);
     g_autoptr(json_t) none = json_object();
 
     view->cluster = g_new(PlacementCluster, 1);
-    ha_placement_build_cluster_input(manager, view->cluster);
+    ha_placement_build_cluster_input(placer, view->cluster);
     if (!rules)
         return;
 
-    view->rules = ha_rules_build(manager, json_is_null(rules) ? none : rules);
-    ha_rules_add_to_placement_input(manager, view->rules, view->cluster);
+    view->rules = ha_rules_build(placer, json_is_null(rules) ? none : rules);
+    ha_rules_add_to_placement_input(placer, view->rules, view->cluster);
 }
 
 DutiesView *duties_view_new(const Agent *agent, const json_t *documents, DutiesScope scope)
@@ -240,8 +240,8 @@ static json_t *list_replicas(const DutiesView *view, int number)
 /* Returns why no other node could take the guest (g_free), or NULL. */
 static char *find_placement_obstacle(const DutiesView *view, int number)
 {
-    PlacementGuest guest =
-        ha_placement_build_guest_input(view->agent->ha, number, PLACEMENT_FAILOVER);
+    PlacementGuest guest = ha_placement_build_guest_input(
+        ha_manager_get_placer(view->agent->ha), number, PLACEMENT_FAILOVER);
     guest.ha = guest.runs = TRUE;
 
     const Placement placement = placement_choose_node(view->cluster, &guest);

@@ -5,7 +5,7 @@
 #include "agent/effects/examine.h"
 #include "agent/effects/prediction.h"
 #include "agent/guest/inventory/guests.h"
-#include "agent/ha/manager/private.h"
+#include "agent/ha/facts.h"
 #include "agent/peer/session.h"
 #include "agent/rpc/dry_run.h"
 #include "backend/wire/params/results.h"
@@ -168,7 +168,7 @@ static gpointer ask_peer(gpointer data, GError **error)
 
 static gboolean check_peer_can_answer(const Agent *agent, const char *node, GError **error)
 {
-    if (ha_node_is_lost(agent->ha, node))
+    if (ha_node_is_lost(agent, node))
         return wire_fail(error, WIRE_ERROR_UNREACHABLE, "%s is offline", node);
     return TRUE;
 }

@@ -5,7 +5,8 @@
 #include "agent/guest/inventory/guests.h"
 #include "agent/guest/inventory/mappings.h"
 #include "agent/guest/inventory/settings.h"
-#include "agent/ha/manager/private.h"
+#include "agent/ha/manager/manager.h"
+#include "agent/ha/placement/placer.h"
 #include "agent/storage/catalog.h"
 
 /* The worker stops after this share of its time, so that what it has found is not lost. */
@@ -141,16 +142,17 @@ void effects_examine(const Agent *agent, const json_t *cases, EffectsEdit *edit,
                      WorkerDone done, gpointer user)
 {
     Examination *work = g_new(Examination, 1);
-    *work = (Examination){.settings = agent_get_guest_settings(agent),
-                          .storages = storage_catalog_build(agent),
-                          .mappings = mappings_for_this_node(agent),
-                          .cases = json_deep_copy(cases),
-                          .subjects = json_object(),
-                          .cache = json_object(),
-                          .edit = edit,
-                          .has_peers = *ha_manager_node_name_at(agent->ha, 1) != '\0',
-                          .until = g_get_monotonic_time() +
-                                   (gint64)seconds * G_USEC_PER_SEC * BUDGET_PERCENT / 100};
+    *work = (Examination){
+        .settings = agent_get_guest_settings(agent),
+        .storages = storage_catalog_build(agent),
+        .mappings = mappings_for_this_node(agent),
+        .cases = json_deep_copy(cases),
+        .subjects = json_object(),
+        .cache = json_object(),
+        .edit = edit,
+        .has_peers = *ha_members_name_at(ha_manager_get_placer(agent->ha)->members, 1) != '\0',
+        .until =
+            g_get_monotonic_time() + (gint64)seconds * G_USEC_PER_SEC * BUDGET_PERCENT / 100};
     work->settings.storages = work->storages;
     work->settings.mappings = work->mappings;
 

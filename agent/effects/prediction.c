@@ -2,7 +2,7 @@
 
 #include "agent/guest/inventory/task_target.h"
 #include "agent/guest/steps/metadata.h"
-#include "agent/ha/manager/private.h"
+#include "agent/ha/placement/placer.h"
 #include "agent/replication/document.h"
 #include "agent/storage/encryption.h"
 #include "agent/store/paths.h"

@@ -6,7 +6,7 @@
  * document. A rebooting node keeps its HA guests for HA_AWAY_MAX: they stop and start with it.
  * A node that powers off shuts them down first, and each starts on another node as soon as it
  * has stopped. The cluster setting ha_shutdown can force either behaviour, or migrate the
- * guests first (away_drain.c).
+ * guests first (manager/away_drain.c).
  *
  * HA_AWAY_MARK is on a memory file system: if it is missing, the node has rebooted and is no
  * longer away. */
@@ -19,6 +19,8 @@
 #define HA_AWAY_MAX  600 /* seconds that a node may be away before it counts as failed */
 #define HA_AWAY_MARK "/run/gantry-leaving"
 
+/* The caller frees it. */
+char *ha_away_document_path(const char *node);
 HaShutdownState ha_node_shutdown_state(const Store *store, const char *node);
 /* Returns when the node announced its shutdown, however long ago, or 0. */
 gint64 ha_node_away_since(const Agent *agent, const char *node);
@@ -28,19 +30,6 @@ gint64 ha_node_rebooting_since(const Store *store, const char *node);
 gboolean ha_node_is_shutting_down(void);
 /* Whether all other nodes are offline or shutting down, so that guests cannot migrate. */
 gboolean ha_all_peers_down_or_shutting_down(const Agent *agent);
-/* Handles ha.leave: writes the document and replies. */
-void ha_serve_node_leave(Request *request);
-/* Withdraws this node's shutdown notice from before the last boot, if any. Idempotent. */
-void ha_withdraw_node_shutdown_notice(Agent *agent);
-
-/* ---- away_drain.c: for ha_shutdown=migrate ---- */
-
-/* Replies to ha.leave with the task that drains this node, or no task if none is needed. */
-void ha_drain_for_shutdown(Request *request);
-/* Logs an event for each guest that is still on this node. */
-void ha_log_unmigrated_guests_at_shutdown(const Agent *agent, HaShutdownState away);
-/* Migrates back the guests that were drained for a shutdown, if that is due. Idempotent. */
-void ha_undrain_after_boot(Agent *agent);
 
 /* `gantryd leave [reboot | shutdown | stay]`; without an argument, it asks systemd. */
 int ha_leave_command_main(int argc, char **argv);

@@ -1,18 +1,10 @@
-/* A VM's UEFI variables and TPM state are local files and would be lost with its node. So the
- * node copies them into the store within about a second of each change:
- *
- *   ha/firmware/NUMBER
- *     {"native","node","stamp","files":[{"path","inode","mtime","size","data"}]}
- *
- * node is the node that saved them, stamp detects changes of its files, and data is
- * zlib-compressed, in base64. The node that takes over the guest restores the files before it
- * defines the guest. They contain keys, so they never appear in task parameters or method
- * results. */
-#include "agent/ha/manager/private.h"
+#include "agent/ha/firmware.h"
+
 #include "agent/store/document.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/guest/file.h"
+#include "backend/wire/message.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -32,6 +24,28 @@ WIRE_STRUCT(SavedState, saved_state, SAVED_STATE)
     X(TEXT, path) X(TEXT, data) X(INTEGER, inode) X(INTEGER, mtime) X(INTEGER, size)
 WIRE_STRUCT(SavedFile, saved_file, SAVED_FILE)
 /* clang-format on */
+
+/* What is known of one guest's files between two polls. */
+typedef struct {
+    GStrv paths;      /* paths of its UEFI and TPM state files; NULL: not known */
+    guint64 revision; /* store revision of the guest definition that `paths` came from */
+    gboolean ran;     /* whether the guest was running when `paths` was determined */
+    char *stamp;      /* stat data of the state files when last saved; or NULL */
+    char *error;      /* why the state files cannot be saved to the store, or NULL */
+} SyncState;
+
+struct HaFirmware {
+    const Agent *agent;
+    const HaOwners *owners;
+    GHashTable *states; /* number -> SyncState */
+    gboolean is_reading;
+};
+
+/* A write of a guest's files to the store. */
+typedef struct {
+    HaFirmware *firmware;
+    int number;
+} Saving;
 
 /* A guest's state files, as a worker reads or restores them. */
 typedef struct {
@@ -62,30 +76,29 @@ static char *nvram_and_tpm_document_path(int number)
 }
 
 /* Returns the guest's saved firmware state as a new object; empty if there is none. */
-static json_t *read_saved_nvram_and_tpm(const HaEntry *entry)
+static json_t *read_saved_nvram_and_tpm(const Store *store, const HaGuestDocument *document)
 {
-    g_autofree char *path = nvram_and_tpm_document_path(entry->document->number);
-    json_t *saved = document_read(entry->manager->agent->store, path, NULL);
-    if (!g_str_equal(saved_state(saved).native, entry->document->native))
+    g_autofree char *path = nvram_and_tpm_document_path(document->number);
+    json_t *saved = document_read(store, path, NULL);
+    if (!g_str_equal(saved_state(saved).native, document->native))
         json_object_clear(saved);
     return saved;
 }
 
-static const StoreDocument *find_guest_definition_in_store(const HaEntry *entry)
+static const StoreDocument *find_guest_definition_in_store(const Store *store,
+                                                           const HaGuestDocument *document)
 {
     g_autofree char *path =
-        g_strdup_printf(GUEST_DOCUMENTS_FOLDER "/%d/definition", entry->document->number);
-    return guest_driver_of(entry->document->kind)->mover->state_files
-               ? store_get(entry->manager->agent->store, path)
-               : NULL;
+        g_strdup_printf(GUEST_DOCUMENTS_FOLDER "/%d/definition", document->number);
+    return guest_driver_of(document->kind)->mover->state_files ? store_get(store, path) : NULL;
 }
 
 /* definition may be NULL. */
-static StateFiles *nvram_and_tpm_files_new(const HaEntry *entry,
+static StateFiles *nvram_and_tpm_files_new(const HaGuestDocument *document,
                                            const StoreDocument *definition)
 {
     StateFiles *guest = g_new(StateFiles, 1);
-    *guest = (StateFiles){entry->document->number, entry->document->kind};
+    *guest = (StateFiles){document->number, document->kind};
     guest->definition = document_dup_content_string(definition);
     return guest;
 }
@@ -100,10 +113,12 @@ static GStrv list_nvram_and_tpm_paths(const StateFiles *guest)
 
 /* Returns TRUE if the local NVRAM and TPM files are current: migrated or created here, not left
  * over from an earlier time when the guest ran here. */
-static gboolean local_nvram_and_tpm_are_current(const HaEntry *entry, const json_t *saved)
+static gboolean local_nvram_and_tpm_are_current(const Agent *agent,
+                                                const HaFirmwareGuest *local,
+                                                const json_t *saved)
 {
-    return entry->document->moved == 0 || entry->starts.is_defined ||
-           g_str_equal(saved_state(saved).node, entry->manager->agent->node);
+    return local->document->moved == 0 || local->is_defined ||
+           g_str_equal(saved_state(saved).node, agent->node);
 }
 
 static gint64 mtime_usec(const struct stat *status)
@@ -111,12 +126,44 @@ static gint64 mtime_usec(const struct stat *status)
     return status->st_mtim.tv_sec * G_USEC_PER_SEC + status->st_mtim.tv_nsec / 1000;
 }
 
-void ha_entry_clear_nvram_sync_state(HaEntry *entry)
+static void sync_state_free(gpointer data)
 {
-    g_strfreev(entry->firmware.paths);
-    g_free(entry->firmware.stamp);
-    g_free(entry->firmware.error);
-    memset(&entry->firmware, 0, sizeof entry->firmware);
+    SyncState *sync = data;
+    g_strfreev(sync->paths);
+    g_free(sync->stamp);
+    g_free(sync->error);
+    g_free(sync);
+}
+
+HaFirmware *ha_firmware_new(const Agent *agent, const HaOwners *owners)
+{
+    HaFirmware *firmware = g_new(HaFirmware, 1);
+    *firmware =
+        (HaFirmware){agent, owners, g_hash_table_new_full(NULL, NULL, NULL, sync_state_free)};
+    return firmware;
+}
+
+void ha_firmware_free(HaFirmware *firmware)
+{
+    g_hash_table_unref(firmware->states);
+    g_free(firmware);
+}
+
+/* Returns NULL if the guest was not polled since it came to this node. */
+static SyncState *find_sync_state(const HaFirmware *firmware, int number)
+{
+    return g_hash_table_lookup(firmware->states, GINT_TO_POINTER(number));
+}
+
+const char *ha_firmware_get_error(const HaFirmware *firmware, int number)
+{
+    const SyncState *sync = find_sync_state(firmware, number);
+    return sync ? sync->error : NULL;
+}
+
+void ha_firmware_forget(HaFirmware *firmware, int number)
+{
+    g_hash_table_remove(firmware->states, GINT_TO_POINTER(number));
 }
 
 /* ---- saving ---- */
@@ -195,111 +242,128 @@ static gpointer read_nvram_and_tpm_files_in_worker(gpointer guests, GError **err
 
 static void on_nvram_and_tpm_saved(guint64 revision, const GError *error, gpointer user)
 {
-    g_autofree HaEntryKey *key = user;
-    HaEntry *entry = error && wire_error_code(error) != WIRE_ERROR_CANCELLED
-                         ? ha_manager_find_guest_entry(key->manager, key->number)
-                         : NULL;
-    if (entry)
-        g_clear_pointer(&entry->firmware.stamp, g_free);
+    g_autofree Saving *saving = user;
+    if (!error || wire_error_code(error) == WIRE_ERROR_CANCELLED)
+        return;
+
+    SyncState *sync = find_sync_state(saving->firmware, saving->number);
+    if (sync)
+        g_clear_pointer(&sync->stamp, g_free);
 }
 
 /* Saves the guest's NVRAM and TPM files, provided that this node still owns the guest. */
-static void save_nvram_and_tpm_to_cluster(HaEntry *entry, StateFiles *guest)
+static void save_nvram_and_tpm_to_cluster(HaFirmware *firmware, const HaGuestDocument *document,
+                                          SyncState *sync, StateFiles *guest)
 {
-    const Agent *agent = entry->manager->agent;
-    g_strfreev(entry->firmware.paths);
-    entry->firmware.paths = g_steal_pointer(&guest->paths);
+    const Agent *agent = firmware->agent;
+    g_strfreev(sync->paths);
+    sync->paths = g_steal_pointer(&guest->paths);
     if (!guest->files && !guest->error)
         return;
 
-    text_replace_with_copy(&entry->firmware.error, guest->error);
-    text_replace_with_copy(&entry->firmware.stamp, guest->stamp);
+    text_replace_with_copy(&sync->error, guest->error);
+    text_replace_with_copy(&sync->stamp, guest->stamp);
     if (!guest->files)
         return;
 
-    g_autofree char *path = nvram_and_tpm_document_path(entry->document->number);
-    g_autofree char *owner = ha_guest_store_path(entry->document->number);
+    g_autofree char *path = nvram_and_tpm_document_path(document->number);
+    g_autofree char *owner = ha_guest_store_path(document->number);
     g_autoptr(json_t) saved = saved_state_json(
-        &(SavedState){entry->document->native, agent->node, guest->stamp, guest->files});
+        &(SavedState){document->native, agent->node, guest->stamp, guest->files});
     document_preserve_unknown_keys(agent->store, path, saved, "");
 
     StoreTransaction *transaction = document_replace(agent->store, path, saved);
-    store_transaction_require_revision(transaction, owner, entry->document->revision);
-    store_commit(agent->store, transaction, on_nvram_and_tpm_saved, ha_entry_key_new(entry));
+    store_transaction_require_revision(transaction, owner, document->revision);
+    Saving *saving = g_new(Saving, 1);
+    *saving = (Saving){firmware, document->number};
+    store_commit(agent->store, transaction, on_nvram_and_tpm_saved, saving);
 }
 
 static void on_nvram_and_tpm_files_read(gpointer result, const GError *error, gpointer user)
 {
-    HaManager *manager = user;
+    HaFirmware *firmware = user;
     g_autoptr(GPtrArray) guests = result;
-    manager->is_saving = FALSE;
+    firmware->is_reading = FALSE;
     if (error)
         g_warning("UEFI variables and TPM state can't be saved: %s", error->message);
 
     PTR_EACH (StateFiles, guest, guests) {
-        HaEntry *entry = ha_manager_find_guest_entry(manager, guest->number);
-        if (entry && ha_entry_is_local(entry) && entry->firmware.revision)
-            save_nvram_and_tpm_to_cluster(entry, guest);
+        const HaGuestDocument *document =
+            ha_owners_find_managed(firmware->owners, guest->number).document;
+        SyncState *sync = find_sync_state(firmware, guest->number);
+        if (document && g_str_equal(document->node, firmware->agent->node) && sync)
+            save_nvram_and_tpm_to_cluster(firmware, document, sync, guest);
     }
 }
 
 /* Returns the input for the worker that reads the guest's NVRAM and TPM files, or NULL if the
  * guest has none or the local ones are outdated. */
-static StateFiles *prepare_nvram_and_tpm_read(HaEntry *entry)
+static StateFiles *prepare_nvram_and_tpm_read(HaFirmware *firmware,
+                                              const HaFirmwareGuest *local)
 {
-    const Guest *here =
-        ha_entry_is_local(entry) && !entry->adding ? ha_entry_find_local_guest(entry) : NULL;
-    const StoreDocument *definition = here ? find_guest_definition_in_store(entry) : NULL;
+    const Agent *agent = firmware->agent;
+    const HaGuestDocument *document = local->document;
+    const Guest *here = local->here;
+    const StoreDocument *definition =
+        here ? find_guest_definition_in_store(agent->store, document) : NULL;
     if (!definition)
         return NULL;
 
+    SyncState *sync = find_sync_state(firmware, document->number);
+    if (!sync) {
+        sync = g_new0(SyncState, 1);
+        g_hash_table_insert(firmware->states, GINT_TO_POINTER(document->number), sync);
+    }
+
     /* libvirt assigns the NVRAM file's path at the first start. */
     gboolean runs = here->summary->state == GUEST_STATE_RUNNING;
-    if (definition->revision != entry->firmware.revision || runs != entry->firmware.ran)
-        g_clear_pointer(&entry->firmware.paths, g_strfreev);
-    entry->firmware.revision = definition->revision;
-    entry->firmware.ran = runs;
-    if (entry->firmware.paths && !entry->firmware.paths[0])
+    if (definition->revision != sync->revision || runs != sync->ran)
+        g_clear_pointer(&sync->paths, g_strfreev);
+    sync->revision = definition->revision;
+    sync->ran = runs;
+    if (sync->paths && !sync->paths[0])
         return NULL;
 
-    if (!entry->firmware.stamp) {
-        g_autoptr(json_t) saved = read_saved_nvram_and_tpm(entry);
-        if (!runs && !local_nvram_and_tpm_are_current(entry, saved))
+    if (!sync->stamp) {
+        g_autoptr(json_t) saved = read_saved_nvram_and_tpm(agent->store, document);
+        if (!runs && !local_nvram_and_tpm_are_current(agent, local, saved))
             return NULL;
 
         const SavedState state = saved_state(saved);
-        const gboolean is_own = g_str_equal(state.node, entry->document->node);
-        entry->firmware.stamp = g_strdup(is_own ? state.stamp : "");
+        const gboolean is_own = g_str_equal(state.node, document->node);
+        sync->stamp = g_strdup(is_own ? state.stamp : "");
     }
 
-    StateFiles *guest =
-        nvram_and_tpm_files_new(entry, entry->firmware.paths ? NULL : definition);
-    guest->paths = g_strdupv(entry->firmware.paths);
-    guest->stamp = g_strdup(entry->firmware.stamp);
+    StateFiles *guest = nvram_and_tpm_files_new(document, sync->paths ? NULL : definition);
+    guest->paths = g_strdupv(sync->paths);
+    guest->stamp = g_strdup(sync->stamp);
     return guest;
 }
 
-void ha_save_changed_nvram_and_tpm(HaManager *manager)
+void ha_firmware_save_changes(HaFirmware *firmware, const GArray *guests)
 {
-    g_autoptr(GPtrArray) guests = g_ptr_array_new_with_free_func(state_files_free);
-    HASH_EACH (HaEntry, entry, manager->is_saving ? NULL : manager->entries) {
-        StateFiles *guest = prepare_nvram_and_tpm_read(entry);
-        if (guest)
-            g_ptr_array_add(guests, guest);
-    }
-    if (guests->len == 0)
+    if (firmware->is_reading)
         return;
 
-    manager->is_saving = TRUE;
-    worker_submit(manager->agent->workers,
+    g_autoptr(GPtrArray) reads = g_ptr_array_new_with_free_func(state_files_free);
+    ARRAY_EACH (const HaFirmwareGuest, local, guests) {
+        StateFiles *guest = prepare_nvram_and_tpm_read(firmware, local);
+        if (guest)
+            g_ptr_array_add(reads, guest);
+    }
+    if (reads->len == 0)
+        return;
+
+    firmware->is_reading = TRUE;
+    worker_submit(firmware->agent->workers,
                   &(WorkerJob){.key = "ha: state files",
                                .deadline = DEADLINE,
                                .run = read_nvram_and_tpm_files_in_worker,
-                               .data = g_steal_pointer(&guests),
+                               .data = g_steal_pointer(&reads),
                                .free_data = (GDestroyNotify)g_ptr_array_unref,
                                .free_result = (GDestroyNotify)g_ptr_array_unref,
                                .done = on_nvram_and_tpm_files_read,
-                               .user = manager});
+                               .user = firmware});
 }
 
 /* ---- restoring ---- */
@@ -350,29 +414,30 @@ static gpointer run_restore(gpointer data, GError **error)
     return GINT_TO_POINTER(g_strv_length(paths) > json_array_size(guest->files));
 }
 
-void ha_restore_nvram_and_tpm(const HaEntry *entry, WorkerDone done, gpointer user)
+void ha_firmware_restore(const HaFirmware *firmware, const HaFirmwareGuest *local,
+                         WorkerDone done, gpointer user)
 {
-    const StoreDocument *definition = find_guest_definition_in_store(entry);
+    const Agent *agent = firmware->agent;
+    const HaGuestDocument *document = local->document;
+    const StoreDocument *definition = find_guest_definition_in_store(agent->store, document);
     /* Restore even a guest that never moved if it is not defined here: a reinstalled node has
      * lost its files. */
-    const gboolean has_files =
-        (entry->document->moved == 0 && ha_entry_find_local_guest(entry)) ||
-        entry->starts.is_defined;
+    const gboolean has_files = (document->moved == 0 && local->here) || local->is_defined;
     if (!definition || has_files) {
         done(NULL, NULL, user);
         return;
     }
 
-    g_autoptr(json_t) saved = read_saved_nvram_and_tpm(entry);
-    StateFiles *guest = nvram_and_tpm_files_new(entry, definition);
+    g_autoptr(json_t) saved = read_saved_nvram_and_tpm(agent->store, document);
+    StateFiles *guest = nvram_and_tpm_files_new(document, definition);
     guest->files = json_deep_copy(saved_state(saved).files);
-    guest->is_newest = local_nvram_and_tpm_are_current(entry, saved);
+    guest->is_newest = local_nvram_and_tpm_are_current(agent, local, saved);
 
-    worker_submit(entry->manager->agent->workers, &(WorkerJob){.key = "ha: state files",
-                                                               .deadline = DEADLINE,
-                                                               .run = run_restore,
-                                                               .data = guest,
-                                                               .free_data = state_files_free,
-                                                               .done = done,
-                                                               .user = user});
+    worker_submit(agent->workers, &(WorkerJob){.key = "ha: state files",
+                                               .deadline = DEADLINE,
+                                               .run = run_restore,
+                                               .data = guest,
+                                               .free_data = state_files_free,
+                                               .done = done,
+                                               .user = user});
 }

@@ -19,3 +19,6 @@ WIRE_STRUCT(HaFreeze, ha_freeze, HA_FREEZE)
 gint64 ha_freeze_end_time(const Store *store);
 /* Returns the seconds until the HA freeze ends, or 0. */
 gint64 ha_freeze_seconds_left(const Store *store);
+
+/* Returns the freeze document, with a human-readable "text", as a new object; NULL if none. */
+json_t *ha_freeze_status_json(const Store *store);

@@ -7,7 +7,7 @@
  *
  * The file has one native identifier per line; a missing file is an empty list. A line "held
  * NUMBER NATIVE" says that the local guest with that identifier is guest NUMBER: see
- * identity.c. */
+ * manager/identity.c. */
 #pragma once
 
 #include "agent/agent.h"

@@ -1,21 +1,31 @@
-/* The member list for the keeper (backend/ha/keeper.h). A worker builds it from corosync.conf
- * and its key, since the disk and the resolver may hang. */
+#include "agent/ha/members.h"
+
 #include "agent/cluster/cluster.h"
+#include "agent/core/worker.h"
 #include "agent/ha/keeper_protocol.h"
-#include "agent/ha/manager/private.h"
+#include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/base/text.h"
 #include "backend/corosync/files.h"
 #include "backend/corosync/quorum_device.h"
+#include "backend/ha/lease.h"
 #include "backend/peer/ring.h"
 #include "backend/wire/message.h"
 
-#include <jansson.h>
-
-enum { DEADLINE = 20000 /* ms */, RETRY = 150 /* timer ticks: 30 s */ };
+enum { DEADLINE = 20000 /* ms */, RETRY = 150 /* polls: 30 s */ };
 
 /* Member list key that says why a node's address is unresolved. gantry-keeper ignores it. */
 static const char UNRESOLVED[] = "unresolved";
+
+struct HaMembers {
+    const Agent *agent;
+    void (*on_list)(gpointer user);
+    gpointer user;
+    json_t *list;        /* NULL: not known yet */
+    guint64 version;     /* of the corosync.conf for which a list was last requested */
+    gboolean has_failed; /* that request failed, so the next poll repeats it */
+    guint polls;
+};
 
 typedef struct {
     GPtrArray *nodes; /* of CorosyncNode */
@@ -73,29 +83,36 @@ static gpointer build_member_list_with_authkey(gpointer data, GError **error)
     return members;
 }
 
-static void on_members_read(gpointer result, const GError *error, gpointer user)
+/* Returns why the list lacks a node's address, or NULL. Accepts NULL. */
+static const char *get_unresolved(const json_t *list)
 {
-    HaManager *manager = user;
-    if (!result) {
-        if (!json_object_get(manager->members, UNRESOLVED)) /* else a retry is already due */
-            manager->version = 0;
+    return wire_get_string(list, UNRESOLVED, NULL);
+}
+
+static void on_members_read(gpointer list, const GError *error, gpointer user)
+{
+    HaMembers *members = user;
+    if (!list) {
+        /* A list with an unresolved address is retried anyway, at a slower pace. */
+        if (!get_unresolved(members->list))
+            members->has_failed = TRUE;
         return;
     }
 
     /* Drop the member list if a newer corosync.conf version has been requested since. */
-    if ((guint64)keeper_members(result).version != manager->version) {
-        json_decref(result);
+    if ((guint64)keeper_members(list).version != ha_members_get_version(members)) {
+        json_decref(list);
         return;
     }
 
-    const char *failure = wire_get_string(result, UNRESOLVED, NULL);
-    if (failure && g_strcmp0(failure, wire_get_string(manager->members, UNRESOLVED, NULL)) != 0)
+    const char *failure = get_unresolved(list);
+    if (failure && g_strcmp0(failure, get_unresolved(members->list)) != 0)
         g_warning("high availability cannot use a node's address in corosync.conf, retrying; "
                   "check DNS and /etc/hosts: %s",
                   failure);
 
-    wire_json_unref_and_set(&manager->members, result);
-    manager->reached = 0;
+    wire_json_unref_and_set(&members->list, list);
+    members->on_list(members->user);
 }
 
 /* Replaces the nodes' host names with the addresses that they last resolved to, so that a retry
@@ -112,38 +129,90 @@ static void replace_hostnames_with_addresses(GPtrArray *nodes, const json_t *mem
     }
 }
 
-void ha_members_reload_if_changed(HaManager *manager)
+/* Takes nodes, an array of CorosyncNode. key names the worker's queue. */
+static void request_list(HaMembers *members, const CorosyncText *conf, GPtrArray *nodes,
+                         const char *key)
 {
-    const Agent *agent = manager->agent;
+    const Agent *agent = members->agent;
     const AgentConfig *config = agent->config;
-    const CorosyncText *conf = cluster_manager_corosync_conf(agent->cluster);
-    guint64 version = conf ? corosync_conf_version(conf) : 0;
-    const gboolean is_retry = version == manager->version;
-    if (!is_retry)
-        (void)json_object_del(manager->members, UNRESOLVED);
-    else if (manager->ticks % RETRY != 0 || !json_object_get(manager->members, UNRESOLVED))
-        return;
-
-    manager->version = version;
-    if (!conf)
-        return;
-
     MembersQuery *query = g_new(MembersQuery, 1);
-    query->nodes = corosync_conf_nodes(conf);
-    if (is_retry)
-        replace_hostnames_with_addresses(query->nodes, manager->members);
+    query->nodes = nodes;
     query->members =
-        json_pack("{s:I,s:s,s:i,s:s?,s:b}", "version", (json_int_t)version, "own", agent->node,
-                  "port", (int)config->cluster_port + 1, "watchdog", config->ha_watchdog,
-                  "pair", corosync_conf_is_pair_with_qdevice(conf));
+        json_pack("{s:I,s:s,s:i,s:s?,s:b}", "version", (json_int_t)members->version, "own",
+                  agent->node, "port", (int)config->cluster_port + 1, "watchdog",
+                  config->ha_watchdog, "pair", corosync_conf_is_pair_with_qdevice(conf));
 
-    worker_submit(agent->workers, &(WorkerJob){.key = is_retry ? "unresolved addresses"
-                                                               : "addresses of the cluster",
+    worker_submit(agent->workers, &(WorkerJob){.key = key,
                                                .deadline = DEADLINE,
                                                .run = build_member_list_with_authkey,
                                                .data = query,
                                                .free_data = members_query_free,
                                                .free_result = wire_json_free,
                                                .done = on_members_read,
-                                               .user = manager});
+                                               .user = members});
+}
+
+void ha_members_poll(HaMembers *members)
+{
+    const CorosyncText *conf = cluster_manager_corosync_conf(members->agent->cluster);
+    const guint64 version = conf ? corosync_conf_version(conf) : 0;
+    const gboolean may_retry = members->polls++ % RETRY == 0;
+
+    if (version != members->version || members->has_failed) {
+        members->version = version;
+        members->has_failed = FALSE;
+        (void)json_object_del(members->list, UNRESOLVED);
+        if (conf)
+            request_list(members, conf, corosync_conf_nodes(conf), "addresses of the cluster");
+    } else if (conf && may_retry && get_unresolved(members->list)) {
+        GPtrArray *nodes = corosync_conf_nodes(conf);
+        replace_hostnames_with_addresses(nodes, members->list);
+        request_list(members, conf, nodes, "unresolved addresses");
+    }
+}
+
+HaMembers *ha_members_new(const Agent *agent, void (*on_list)(gpointer user), gpointer user)
+{
+    HaMembers *members = g_new(HaMembers, 1);
+    *members = (HaMembers){agent, on_list, user};
+    return members;
+}
+
+void ha_members_free(HaMembers *members)
+{
+    json_decref(members->list);
+    g_free(members);
+}
+
+json_t *ha_members_get_list(const HaMembers *members)
+{
+    return members->list;
+}
+
+guint64 ha_members_get_version(const HaMembers *members)
+{
+    return members->has_failed ? 0 : members->version;
+}
+
+gboolean ha_members_check_known(const Agent *agent, const HaMembers *members, GError **error)
+{
+    if (!members || !members->list)
+        return wire_fail(error, WIRE_ERROR_BUSY,
+                         "%s has not read its cluster's members yet: try again", agent->node);
+    return TRUE;
+}
+
+guint ha_members_index(const HaMembers *members, const char *name)
+{
+    const json_t *nodes = json_object_get(members->list, "nodes");
+    for (guint i = 0; i < json_array_size(nodes); i++)
+        if (g_strcmp0(ha_members_name_at(members, i), name) == 0)
+            return i;
+    return LEASE_NODES_MAX;
+}
+
+const char *ha_members_name_at(const HaMembers *members, guint index)
+{
+    return wire_get_string(json_array_get(json_object_get(members->list, "nodes"), index),
+                           "name", "");
 }

@@ -4,10 +4,12 @@
 #include "agent/guest/recovery/rivals.h"
 #include "agent/guest/rules/restoring.h"
 #include "agent/ha/away.h"
+#include "agent/ha/freeze.h"
 #include "agent/ha/keeper_protocol.h"
 #include "agent/ha/maintenance.h"
 #include "agent/ha/manager/private.h"
 #include "agent/ha/placement/reach.h"
+#include "agent/ha/placement/rules.h"
 #include "agent/ha/quorum.h"
 #include "agent/rpc/dry_run.h"
 #include "agent/rpc/handlers.h"
@@ -146,9 +148,9 @@ static char *describe_unsuitable_nodes(const HaEntry *entry)
 {
     const HaGuestDocument *document = entry->document;
     PlacementCluster cluster;
-    ha_placement_build_cluster_input(entry->manager, &cluster);
-    PlacementGuest guest =
-        ha_placement_build_guest_input(entry->manager, document->number, PLACEMENT_FAILOVER);
+    ha_placement_build_cluster_input(&entry->manager->placer, &cluster);
+    PlacementGuest guest = ha_placement_build_guest_input(&entry->manager->placer,
+                                                          document->number, PLACEMENT_FAILOVER);
     guest.runs = TRUE;
     const Placement placement = placement_choose_node(&cluster, &guest);
     g_autofree char *refusals = placement_describe_rejections(&cluster, &guest, &placement);
@@ -241,8 +243,9 @@ static gboolean check_can_add_guest_to_ha(const HaManager *manager, const Guest 
     if (!guest_check_not_restoring(guest->summary->native, guest->summary->name, error))
         return FALSE;
 
-    guint count = (guint)json_array_size(keeper_members(manager->members).nodes);
-    if (count >= HA_NODES_LEAST || ha_is_two_node_with_qdevice(manager))
+    guint count =
+        (guint)json_array_size(keeper_members(ha_members_get_list(manager->members)).nodes);
+    if (count >= HA_NODES_LEAST || ha_is_two_node_with_qdevice(manager->agent))
         return TRUE;
     return wire_fail_remedy(
         error, count == 2 ? REMEDY("cluster.device_add") : NULL, WIRE_ERROR_STATE, NULL,
@@ -280,14 +283,15 @@ static void on_rivals_known(const GError *refusal, gpointer user)
 
     AddRequest *adding = g_new(AddRequest, 1);
     *adding = (AddRequest){request, g_strdup(request->object)};
-    ha_send_query_to_all_nodes(manager, &(HaQuery){.calls = ha_build_guest_prereq_check_rpcs(
-                                                       manager->agent->node, adding->id, TRUE),
-                                                   .except = manager->agent->node,
-                                                   .awaited = adding->id,
-                                                   .seconds = HA_REACH_SECONDS,
-                                                   .done = on_nodes_probed,
-                                                   .drop = ha_add_request_free,
-                                                   .user = adding});
+    ha_placement_query_nodes(&manager->placer,
+                             &(HaQuery){.calls = ha_build_guest_prereq_check_rpcs(
+                                            manager->agent->node, adding->id, TRUE),
+                                        .except = manager->agent->node,
+                                        .awaited = adding->id,
+                                        .seconds = HA_REACH_SECONDS,
+                                        .done = on_nodes_probed,
+                                        .drop = ha_add_request_free,
+                                        .user = adding});
 }
 
 /* Puts a local guest under HA, and replies once this node holds a lease. */
@@ -408,6 +412,12 @@ static void serve_ha_set(Request *request)
         request_fail(request, error);
 }
 
+static void serve_ha_freeze(Request *request)
+{
+    const HaManager *manager = request->agent->ha;
+    ha_freezer_serve_freeze(manager ? manager->freezer : NULL, request);
+}
+
 const HandlerRow handlers_ha[] = {
     {"ha.list", serve_ha_guest_list},
     {"ha.add", serve_ha_add, .has_dry_run = TRUE},
@@ -418,8 +428,8 @@ const HandlerRow handlers_ha[] = {
     {"ha.store", ha_quorum_serve_store},
     {"ha.maintain", ha_serve_maintenance_request},
     {"ha.leave", ha_serve_node_leave},
-    {"ha.freeze", ha_freeze_serve},
-    {"ha.thaw", ha_serve_failover_resume},
+    {"ha.freeze", serve_ha_freeze},
+    {"ha.thaw", ha_freezer_serve_thaw},
     {"ha.preview", ha_serve_failover_preview},
     {"rule.list", ha_rules_serve_list},
     {"rule.add", ha_rules_serve_change, .build = ha_rules_build_addition, .has_dry_run = TRUE},

@@ -3,7 +3,10 @@
 #include "agent/core/until.h"
 #include "agent/guest/inventory/definitions.h"
 #include "agent/guest/inventory/guests.h"
-#include "agent/ha/manager/private.h"
+#include "agent/ha/facts.h"
+#include "agent/ha/guest.h"
+#include "agent/ha/guest_list.h"
+#include "agent/ha/manager/manager.h"
 #include "agent/store/document.h"
 #include "agent/store/paths.h"
 #include "agent/task/agent_call.h"
@@ -86,7 +89,7 @@ static const char *try_storing(Storing *storing, double waited)
     const Agent *agent = storing->request->agent;
 
     /* The previous agent's last write may be missing from this node's copy. */
-    if (!agent->ha->was_current && !ha_manager_store_is_current(agent->ha))
+    if (!ha_manager_was_current(agent->ha) && !ha_store_is_current(agent))
         return "this node has no quorum";
     /* The keeper does not let another node's guest run here. */
     if (!is_assigned_here(storing->request))

@@ -3,7 +3,7 @@
 #include "agent/core/until.h"
 #include "agent/effects/effects.h"
 #include "agent/guest/inventory/guests.h"
-#include "agent/ha/effect.h"
+#include "agent/ha/manager/manager.h"
 #include "agent/replication/manager.h"
 #include "agent/rpc/handlers.h"
 #include "agent/session/serve.h"

@@ -5,7 +5,7 @@
  * least replica data loss, then by the guest's rules (rules.h), then by most free memory, then
  * by lowest index. Low memory never disqualifies a node, since guests seldom use all of theirs.
  *
- * Pure. agent/ha/placement/placement.c gathers the inputs. A zero or NULL input never counts
+ * Pure. agent/ha/placement/placer.h gathers the inputs. A zero or NULL input never counts
  * against a node, so a node that has reported nothing yet is not ruled out for that.
  * Strings are borrowed, sizes are bytes, and node sets are bit masks by index. */
 #pragma once

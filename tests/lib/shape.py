@@ -129,6 +129,8 @@ RULES = [
     Rule("reconciling is pure: it knows no store, clock or chance",
          r'#include "agent/(?!guest/reconcile/|store/guest_record\.h).*|\b(store_|g_get_\w+_time|g_\w*random)\w*\(',
          ("agent/guest/reconcile/",)),
+    Rule("the parts of HA are passed facts: only its manager sees its entries",
+         r'#include "agent/ha/manager/private\.h"', but=("agent/ha/manager/", "agent/ha/methods.c")),
     Rule("nothing includes the emulation of Proxmox VE", r'#include "agent/proxmox/.*', but=("agent/proxmox/",)),
     Rule("guests are managed without knowledge of Proxmox VE's keys",
          r'#include "backend/formats/(pveconf|vzdump)/.*|\b(proxmox_|Proxmox|PROXMOX_)\w+',
@@ -190,6 +192,8 @@ def main() -> int:
     found.append(("a file of agent/guest is a table, or on one of GUEST_FLOORS", guest_files_without_floor()))
     found.append(("the files around the inventory of guests call each other in no circle",
                   call_circle(tuple(f"agent/guest/{folder}/" for floor in GUEST_FLOORS[:2] for folder in floor))))
+    found.append(("the files of the agent's HA call each other in no circle",
+                  call_circle(tuple(name for name in SOURCES if re.match(r"agent/ha/(?!keeper/)", name)))))
     broken = [(title, places) for title, places in found if places]
     for title, places in broken:
         print(f"{title}:", *places, sep="\n")

@@ -1,4 +1,4 @@
-/* Lists and shuts down the HA guests, for other modules. */
+/* What other modules ask of the manager (manager.h). */
 #include "agent/guest/inventory/guests.h"
 #include "agent/ha/keeper_protocol.h"
 #include "agent/ha/manager/private.h"
@@ -25,7 +25,8 @@ gboolean ha_manager_may_leave_cluster(const HaManager *manager, GError **error)
                 own, document->id, document->name, own, document->id);
     }
 
-    if (json_array_size(keeper_members(manager->members).nodes) != HA_NODES_LEAST)
+    if (json_array_size(keeper_members(ha_members_get_list(manager->members)).nodes) !=
+        HA_NODES_LEAST)
         return TRUE;
     return wire_fail(
         error, WIRE_ERROR_STATE,
@@ -66,12 +67,13 @@ static int compare_numbers(gconstpointer a, gconstpointer b)
 static json_t *describe_ha_guest(const HaEntry *entry)
 {
     HaGuestDocument shown = *entry->document;
-    const PlacementGuest guest =
-        ha_placement_build_guest_input(entry->manager, shown.number, PLACEMENT_FAILOVER);
+    const PlacementGuest guest = ha_placement_build_guest_input(
+        &entry->manager->placer, shown.number, PLACEMENT_FAILOVER);
     g_autoptr(json_t) lacks = shown.lacks = json_copy(shown.lacks);
     const char *node;
     for (guint i = 0;
-         i < PLACEMENT_NODES_MAX && *(node = ha_manager_node_name_at(entry->manager, i)); i++)
+         i < PLACEMENT_NODES_MAX && *(node = ha_members_name_at(entry->manager->members, i));
+         i++)
         if (!guest.gaps[i].disks && !guest.gaps[i].others)
             (void)json_object_del(lacks, node);
 
@@ -107,4 +109,34 @@ json_t *ha_manager_list_guests(const HaManager *manager)
         json_array_append_new(list, object);
     }
     return list;
+}
+
+guint ha_manager_count_guests(const HaManager *manager)
+{
+    return g_hash_table_size(manager->entries);
+}
+
+gboolean ha_manager_was_current(const HaManager *manager)
+{
+    return manager->was_current;
+}
+
+const HaPlacer *ha_manager_get_placer(const HaManager *manager)
+{
+    return manager ? &manager->placer : NULL;
+}
+
+gboolean ha_manager_check_placement_rules(const HaManager *manager, const char *id,
+                                          const char *node, PlacementGroupPolicy group_policy,
+                                          GError **error)
+{
+    if (!manager)
+        return TRUE;
+    return ha_placement_check_rules(&manager->placer, id, node, group_policy, error);
+}
+
+void ha_manager_save_rule_repair_error(HaManager *manager, const TaskInfo *info)
+{
+    if (manager)
+        ha_rule_repair_save_error(manager->repair, info);
 }

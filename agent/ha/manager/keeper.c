@@ -83,24 +83,25 @@ void ha_manager_send_watchdog_request(HaManager *manager)
     json_t *watch = ha_nodes_to_watch(manager, &need);
     if (!manager->paths)
         manager->paths = list_guest_paths_to_hold_open(manager);
-    wire_set_string(manager->members, "watchdog", manager->agent->config->ha_watchdog);
-    json_t *question = json_pack("{s:o,s:o,s:O,s:O,s:o,s:b}", "watch", watch, "guests",
-                                 list_ha_guests_for_lease_keeper(manager), "paths",
-                                 manager->paths, "members", manager->members, "lease",
-                                 ha_lease_durations_to_json(manager->lease), "need", need);
-    ha_add_lease_grant_to_request(manager, question);
+    json_t *members = ha_members_get_list(manager->members);
+    wire_set_string(members, "watchdog", manager->agent->config->ha_watchdog);
+    json_t *question =
+        json_pack("{s:o,s:o,s:O,s:O,s:o,s:b}", "watch", watch, "guests",
+                  list_ha_guests_for_lease_keeper(manager), "paths", manager->paths, "members",
+                  members, "lease", ha_lease_durations_to_json(manager->lease), "need", need);
+    ha_add_lease_grant_to_request(manager->alone, question);
     manager->asked = ha_clock_now();
     if (!keeper_client_send(manager->link, question))
         return;
     manager->is_stale = FALSE;
-    ha_clear_sent_lease_grant(manager);
+    ha_clear_sent_lease_grant(manager->alone);
 }
 
 static gboolean on_idle_send_ask_keeper(gpointer user)
 {
     HaManager *manager = user;
     manager->soon = 0;
-    if (manager->members)
+    if (ha_members_get_list(manager->members))
         ha_manager_send_watchdog_request(manager);
     return G_SOURCE_REMOVE;
 }
@@ -113,4 +114,12 @@ void ha_manager_update_watchdog_soon(HaManager *manager)
     g_clear_pointer(&manager->paths, json_decref);
     if (!manager->soon)
         manager->soon = g_idle_add(on_idle_send_ask_keeper, manager);
+}
+
+gboolean ha_is_up_to_date(const HaManager *manager)
+{
+    if (manager->is_other || !ha_guest_list_is_written(manager->roll))
+        return FALSE;
+    return !manager->members ||
+           (!manager->is_stale && !keeper_client_is_waiting(manager->link));
 }

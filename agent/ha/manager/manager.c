@@ -14,7 +14,6 @@
 #include "backend/base/error.h"
 
 #include <string.h>
-#include <time.h>
 
 enum {
     EVERY = 200 /* ms */,
@@ -23,14 +22,6 @@ enum {
     REVIEW = 50 /* ticks */,
     REACH = 60 /* seconds */
 };
-
-/* Uses the same clock as the keeper (the HA watchdog process). */
-gint64 ha_clock_now(void)
-{
-    struct timespec now;
-    (void)clock_gettime(CLOCK_BOOTTIME, &now);
-    return now.tv_sec * G_TIME_SPAN_SECOND + now.tv_nsec / 1000;
-}
 
 static void ha_entry_free(gpointer data)
 {
@@ -44,136 +35,17 @@ static void ha_entry_free(gpointer data)
     g_free(entry->warning);
     g_free(entry->storage.name);
     g_free(entry->starts.error);
-    ha_entry_clear_nvram_sync_state(entry);
     ha_guest_free(entry->document);
     g_free(entry);
 }
 
-gboolean ha_entry_is_local(const HaEntry *entry)
-{
-    return g_str_equal(entry->document->node, entry->manager->agent->node);
-}
-
-static gboolean is_migrating_here(const HaEntry *entry)
-{
-    return g_str_equal(entry->document->to, entry->manager->agent->node);
-}
-
-gboolean ha_entry_is_local_or_incoming(const HaEntry *entry)
-{
-    return ha_entry_is_local(entry) || is_migrating_here(entry) || entry->adding;
-}
-
-guint ha_entry_get_owning_lease_session_id(const HaEntry *entry)
-{
-    const HaGuestDocument *document = entry->document;
-    return ha_entry_is_local(entry)   ? document->session
-           : is_migrating_here(entry) ? document->arrival
-                                      : 0;
-}
-
-gboolean ha_guest_is_active(const Guest *guest)
-{
-    return guest && guest_state_is_active(guest->summary->state);
-}
-
-/* Looks the guest up by native identifier: its number may be another guest's until this node
- * learns that the guest has moved. */
-const Guest *ha_entry_find_local_guest(const HaEntry *entry)
-{
-    return ha_entry_has_local_name_conflict(entry)
-               ? NULL
-               : guest_table_find_by_uuid_or_path(entry->manager->agent->guests,
-                                                  entry->document->native);
-}
-
-gboolean ha_entry_has_leftover_processes(const HaEntry *entry)
-{
-    return wire_strings_contain(keeper_reply(entry->manager->answer).lingering,
-                                entry->document->native) &&
-           !ha_entry_has_local_name_conflict(entry);
-}
-
-HaEntry *ha_manager_find_guest_entry(const HaManager *manager, int number)
-{
-    return manager ? g_hash_table_lookup(manager->entries, GINT_TO_POINTER(number)) : NULL;
-}
-
-HaEntryKey *ha_entry_key_new(const HaEntry *entry)
-{
-    HaEntryKey *key = g_new(HaEntryKey, 1);
-    *key = (HaEntryKey){entry->manager, entry->document->number};
-    return key;
-}
-
-gboolean ha_manager_store_is_current(const HaManager *manager)
-{
-    return store_state(manager->agent->store) == STORE_WORKING;
-}
-
-const char *ha_manager_get_watchdog_error(const HaManager *manager)
-{
-    return manager->has_answered && !manager->answer
-               ? "its keeper does not run: start gantry-keeper.service"
-               : keeper_reply(manager->answer).trouble;
-}
-
-static void remove_guest_from_ha_manager(HaManager *manager, int number)
-{
-    const HaEntry *entry = ha_manager_find_guest_entry(manager, number);
-    if (!entry)
-        return;
-
-    ha_health_clear_alarms(entry);
-    g_hash_table_remove(manager->entries, GINT_TO_POINTER(number));
-    manager->is_other = TRUE;
-    guest_table_publish_all(manager->agent->guests);
-}
-
 /* ---- actions ---- */
-
-static void on_document_written(guint64 revision, const GError *error, gpointer user)
-{
-    g_autofree HaEntryKey *key = user;
-    if (error && wire_error_code(error) == WIRE_ERROR_CANCELLED)
-        return;
-    HaEntry *entry = ha_manager_find_guest_entry(key->manager, key->number);
-    if (!entry)
-        return;
-
-    entry->busy = entry->says_wanted = FALSE;
-    /* The store write may or may not have succeeded, so assume that this node has no HA claim
-     * on the guest until its document is read again. */
-    if (error && wire_error_code(error) != WIRE_ERROR_CONFLICT)
-        entry->document->session = 0;
-
-    Request *adding = g_steal_pointer(&entry->adding);
-    if (adding && error) {
-        request_fail(adding, g_error_copy(error));
-        remove_guest_from_ha_manager(key->manager, key->number);
-    } else if (adding) {
-        request_reply_with_result(adding, json_pack("{s:s*}", "warning", entry->warning));
-    }
-}
-
-static void commit_ha_guest_transaction(HaEntry *entry, StoreTransaction *transaction)
-{
-    entry->busy = TRUE;
-    ha_require_lease_extension_unchanged(entry->manager, entry->document->node, transaction);
-    ha_require_lease_extension_unchanged(entry->manager, entry->document->to, transaction);
-    store_commit(entry->manager->agent->store, transaction, on_document_written,
-                 ha_entry_key_new(entry));
-}
-
-void ha_entry_write_guest_document(HaEntry *entry, const HaGuestDocument *document)
-{
-    commit_ha_guest_transaction(entry, ha_guest_build_write_transaction(document));
-}
 
 static void claim_guest_under_current_lease(HaEntry *entry)
 {
     HaGuestDocument wish = *entry->document;
-    *(is_migrating_here(entry) ? &wish.arrival : &wish.session) = entry->manager->session;
+    *(ha_entry_is_migrating_here(entry) ? &wish.arrival : &wish.session) =
+        entry->manager->session;
     ha_entry_write_guest_document(entry, &wish);
 }
 
@@ -236,7 +108,7 @@ static void reassign_guest_to_node(HaEntry *entry, const HaView *view, const HaA
     event_log_add(entry->manager->agent->events, EVENT_WARNING, entry->document->id, "ha",
                   "%s is reassigned to %s, as %s %s; %s", entry->document->name, node,
                   entry->document->node, explain_why_guest_leaves_node(entry), reason);
-    commit_ha_guest_transaction(entry, transaction);
+    ha_entry_commit(entry, transaction);
 }
 
 /* Records the end of a migration. Source and target have already transferred ownership of the
@@ -246,9 +118,9 @@ static void finish_migration(HaEntry *entry, const char *node)
     const HaManager *manager = entry->manager;
     const HaGuestDocument *document = entry->document;
     gboolean stays = g_str_equal(node, document->node);
-    gint64 out_at = ha_node_fenced_at(manager, document->node);
+    gint64 out_at = ha_manager_node_fenced_at(manager, document->node);
     gboolean is_lost =
-        !stays && (out_at > entry->known || ha_node_is_lost(manager, document->node));
+        !stays && (out_at > entry->known || ha_node_is_lost(manager->agent, document->node));
 
     HaGuestDocument wish = *document;
     wish.node = (char *)(gintptr)node;
@@ -262,7 +134,7 @@ static void finish_migration(HaEntry *entry, const char *node)
     StoreTransaction *transaction = ha_guest_build_write_transaction(&wish);
     if (is_lost)
         write_guest_owner_in_transaction(entry, node, transaction);
-    commit_ha_guest_transaction(entry, transaction);
+    ha_entry_commit(entry, transaction);
 }
 
 /* ---- user requests ---- */
@@ -350,7 +222,7 @@ static void try_finish_adding_ha_guest(HaEntry *entry)
             manager->agent->node, HA_LEASE_WAIT, manager->agent->config->cluster_port + 1);
 
     request_fail(g_steal_pointer(&entry->adding), error);
-    remove_guest_from_ha_manager(manager, entry->document->number);
+    ha_manager_remove_guest(manager, entry->document->number);
 }
 
 /* The migration may start once the target node holds a lease and has recorded it in the guest's
@@ -398,7 +270,7 @@ static void refuse_requests_without_keeper(HaManager *manager)
                        "answer: restart gantry-keeper.service",
                        manager->agent->node);
         if (is_new)
-            remove_guest_from_ha_manager(manager, entry->document->number);
+            ha_manager_remove_guest(manager, entry->document->number);
     }
 }
 
@@ -427,7 +299,7 @@ static void plan_and_execute_ha_actions(HaManager *manager, GPtrArray *entries)
         else if (acts[i].kind == HA_START)
             ha_entry_start_guest(entry);
         else if (acts[i].kind == HA_ARRIVE)
-            finish_migration(entry, ha_manager_node_name_at(manager, acts[i].node));
+            finish_migration(entry, ha_members_name_at(manager->members, acts[i].node));
         else
             reassign_guest_to_node(entry, &view, &acts[i]);
     }
@@ -469,10 +341,11 @@ static void on_watchdog_keeper_reply(const json_t *answer, gpointer user)
      * changes. */
     if (answer && manager->is_stale)
         ha_manager_update_watchdog_soon(manager);
-    if (!answer || manager->is_stale || !manager->members)
+    if (!answer || manager->is_stale || !ha_members_get_list(manager->members))
         return;
 
-    ha_update_sole_voter_and_lease(manager);
+    ha_update_sole_voter_and_lease(manager->alone, reply.standing,
+                                   !ha_manager_get_watchdog_error(manager));
     g_autoptr(GList) values = g_hash_table_get_values(manager->entries);
     g_autoptr(GPtrArray) entries = g_ptr_array_new();
     for (GList *node = values; node; node = node->next) {
@@ -488,7 +361,7 @@ static void on_watchdog_keeper_reply(const json_t *answer, gpointer user)
             g_ptr_array_add(entries, entry);
     }
 
-    if (ha_manager_store_is_current(manager))
+    if (ha_store_is_current(manager->agent))
         plan_and_execute_ha_actions(manager, entries);
 }
 
@@ -550,12 +423,13 @@ static void probe_nodes_if_due(HaManager *manager, const HaView *view)
         CLAMP(2 * manager->reach_pause, G_TIME_SPAN_SECOND, REACH * G_TIME_SPAN_SECOND);
     manager->is_reaching = TRUE;
 
-    ha_send_query_to_all_nodes(manager, &(HaQuery){.calls = ha_build_guest_prereq_check_rpcs(
-                                                       manager->agent->node, NULL, TRUE),
-                                                   .except = manager->agent->node,
-                                                   .seconds = HA_REACH_SECONDS,
-                                                   .done = on_nodes_probed,
-                                                   .user = manager});
+    ha_placement_query_nodes(
+        &manager->placer,
+        &(HaQuery){.calls = ha_build_guest_prereq_check_rpcs(manager->agent->node, NULL, TRUE),
+                   .except = manager->agent->node,
+                   .seconds = HA_REACH_SECONDS,
+                   .done = on_nodes_probed,
+                   .user = manager});
 }
 
 /* Deletes the orphaned HA documents of a guest that was deleted after its node left, or that is
@@ -576,13 +450,26 @@ static void delete_orphaned_ha_documents(Store *store, const char *folder)
     }
 }
 
+static void save_firmware_of_local_guests(HaManager *manager)
+{
+    g_autoptr(GArray) guests = g_array_new(FALSE, FALSE, sizeof(HaFirmwareGuest));
+    HASH_EACH (const HaEntry, entry, manager->entries) {
+        if (!ha_entry_is_local(entry) || entry->adding)
+            continue;
+
+        const HaFirmwareGuest guest = ha_entry_describe_for_firmware(entry);
+        g_array_append_val(guests, guest);
+    }
+    ha_firmware_save_changes(manager->firmware, guests);
+}
+
 /* Runs once a second while the cluster has HA guests. */
 static void run_periodic_checks(HaManager *manager, gboolean current)
 {
     HaView view;
     ha_view_fill(manager, &view);
     ha_health_update(manager, &view);
-    if (!current || !manager->members)
+    if (!current || !ha_members_get_list(manager->members))
         return;
 
     HASH_EACH (void, entry, manager->entries) {
@@ -590,7 +477,7 @@ static void run_periodic_checks(HaManager *manager, gboolean current)
         ha_publish_guest_status(entry, &view);
     }
 
-    ha_save_changed_nvram_and_tpm(manager);
+    save_firmware_of_local_guests(manager);
     probe_nodes_if_due(manager, &view);
 }
 
@@ -598,17 +485,19 @@ static gboolean on_timer(gpointer user)
 {
     HaManager *manager = user;
     Agent *agent = manager->agent;
-    gboolean current = ha_manager_store_is_current(manager);
+    gboolean current = ha_store_is_current(agent);
 
-    ha_members_reload_if_changed(manager);
+    ha_members_poll(manager->members);
     ha_reconcile_guests_on_this_node(manager);
-    ha_poll_freeze_request_and_alarm(manager);
+    ha_freezer_poll(manager->freezer);
     refuse_requests_without_keeper(manager);
 
     if (manager->ticks % SECOND == 0)
-        ha_rules_check_and_repair(manager);
-    if (manager->ticks % SECOND == 0 && current && manager->members)
-        ha_status_publish(manager);
+        ha_rule_repair_poll(manager->repair);
+    if (manager->ticks % SECOND == 0 && current && ha_members_get_list(manager->members) &&
+        manager->has_answered)
+        ha_statuses_publish(manager->placer.statuses, ha_manager_get_watchdog_error(manager),
+                            g_hash_table_size(manager->entries) > 0);
     if (manager->ticks++ % SECOND == 0 && g_hash_table_size(manager->entries) > 0)
         run_periodic_checks(manager, current);
 
@@ -635,7 +524,7 @@ static gboolean on_timer(gpointer user)
     gint64 patience = keeper_reply(manager->answer).calm && !manager->is_stale
                           ? CALM * G_TIME_SPAN_MILLISECOND
                           : 0;
-    if (manager->members && ha_clock_now() >= manager->asked + patience)
+    if (ha_members_get_list(manager->members) && ha_clock_now() >= manager->asked + patience)
         ha_manager_send_watchdog_request(manager);
     return G_SOURCE_CONTINUE;
 }
@@ -650,7 +539,7 @@ void ha_manager_apply_guest_document(HaManager *manager, int number, HaGuestDocu
         apply_wanted_state_change(entry, document);
         ha_reset_start_retries_on_new_config(entry, document);
         if (!g_str_equal(entry->document->node, document->node)) {
-            ha_entry_clear_nvram_sync_state(entry);
+            ha_firmware_forget(manager->firmware, number);
             probe_nodes_soon(manager);
         }
         ha_guest_free(entry->document);
@@ -677,7 +566,7 @@ static void on_ha_document_changed(const char *path, const StoreDocument *docume
     if (guest)
         ha_manager_apply_guest_document(manager, number, guest);
     else
-        remove_guest_from_ha_manager(manager, number);
+        ha_manager_remove_guest(manager, number);
     ha_manager_update_watchdog_soon(manager);
 }
 
@@ -689,14 +578,14 @@ static void on_guest_changed(const char *path, const StoreDocument *document, gu
     HaManager *manager = user;
     int number = guest_number_from_path(path);
     const HaEntry *entry = ha_manager_find_guest_entry(manager, number);
-    if (number)
-        ha_owners_reload(manager, number); /* the guest's memory size may have changed too */
+    if (number) /* the guest's memory size may have changed too */
+        ha_owners_reload(manager->owners, number);
 
     /* Every node drops a deleted guest from the rules at once: a new guest may reuse its
      * number. */
     if (!document && strchr(path, '/') == strrchr(path, '/') &&
-        ha_manager_store_is_current(manager))
-        ha_rules_prune(manager);
+        ha_store_is_current(manager->agent))
+        ha_rules_prune(&manager->placer);
     if (strchr(path, '/') != strrchr(path, '/') && entry && ha_entry_is_local(entry))
         probe_nodes_soon(manager);
 
@@ -720,6 +609,36 @@ static void on_maintenance_changed(const char *path, const StoreDocument *docume
     task_manager_reload_settings(agent->tasks);
 }
 
+/* ---- what the parts are told of the manager ---- */
+
+static void on_members_known(gpointer user)
+{
+    HaManager *manager = user;
+    manager->reached = 0;
+}
+
+static void on_lease_grant(gpointer manager)
+{
+    ha_manager_update_watchdog_soon(manager);
+}
+
+static HaManagedGuest find_managed_guest(gconstpointer manager, int number)
+{
+    const HaEntry *entry = ha_manager_find_guest_entry(manager, number);
+    return entry ? (HaManagedGuest){entry->document, entry->storage.name} : (HaManagedGuest){0};
+}
+
+static gboolean node_has_guests(gconstpointer user, const char *node)
+{
+    const HaManager *manager = user;
+    HASH_EACH (HaEntry, value, manager->entries) {
+        const HaGuestDocument *document = value->document;
+        if (g_str_equal(document->node, node) || g_str_equal(document->to, node))
+            return TRUE;
+    }
+    return FALSE;
+}
+
 HaManager *ha_manager_new(Agent *agent)
 {
     HaManager *manager = g_new0(HaManager, 1);
@@ -727,12 +646,21 @@ HaManager *ha_manager_new(Agent *agent)
     manager->link = keeper_client_new(on_watchdog_keeper_reply, manager);
     manager->roll = ha_guest_list_new(agent);
     manager->entries = g_hash_table_new_full(NULL, NULL, NULL, ha_entry_free);
-    manager->statuses = json_object();
     manager->lease = ha_lease_duration_tracker_new(agent);
-    manager->alone.holds = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
-    manager->rules = ha_rules_new();
 
-    ha_owners_load_for_all_guests(manager);
+    manager->members = ha_members_new(agent, on_members_known, manager);
+    manager->owners = ha_owners_new(agent->store, find_managed_guest, manager);
+    manager->alone = ha_alone_new(agent, manager->members, on_lease_grant, manager);
+    manager->freezer = ha_freezer_new(agent, manager->members, node_has_guests, manager);
+    manager->firmware = ha_firmware_new(agent, manager->owners);
+    manager->placer = (HaPlacer){.agent = agent,
+                                 .members = manager->members,
+                                 .owners = manager->owners,
+                                 .statuses = ha_statuses_new(agent, manager->owners),
+                                 .rules = ha_rules_new(),
+                                 .queries = ha_queries_new(agent)};
+    manager->repair = ha_rule_repair_new(&manager->placer);
+
     DOCUMENT_EACH (document, agent->store, HA_GUEST_FOLDER) {
         HaGuestDocument *guest = ha_guest_read(document);
         if (guest)
@@ -763,25 +691,21 @@ void ha_manager_free(HaManager *manager)
     g_clear_handle_id(&manager->soon, g_source_remove);
     for (guint i = 0; i < G_N_ELEMENTS(manager->watches); i++)
         store_unwatch(manager->agent->store, manager->watches[i]);
-    ha_cancel_all_node_queries(manager);
+    ha_queries_free(manager->placer.queries);
 
     keeper_client_free(manager->link);
     ha_guest_list_free(manager->roll);
     g_hash_table_unref(manager->entries);
-    json_decref(manager->members);
     json_decref(manager->answer);
     json_decref(manager->paths);
-    json_decref(manager->statuses);
-    ha_rules_free(manager->rules);
-    g_free(manager->repair.situation);
-    g_free(manager->repair.why);
-    if (manager->freezing.request)
-        request_free(manager->freezing.request);
-    json_decref(manager->freezing.before);
-    g_hash_table_unref(manager->natives);
-    g_hash_table_unref(manager->owners);
+    ha_rule_repair_free(manager->repair);
+    ha_rules_free(manager->placer.rules);
+    ha_statuses_free(manager->placer.statuses);
+    ha_firmware_free(manager->firmware);
+    ha_freezer_free(manager->freezer);
+    ha_alone_free(manager->alone);
+    ha_owners_free(manager->owners);
+    ha_members_free(manager->members);
     g_free(manager->lease);
-    g_hash_table_unref(manager->alone.holds);
-    json_decref(manager->alone.grant);
     g_free(manager);
 }

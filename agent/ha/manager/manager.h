@@ -16,10 +16,8 @@
 #include "backend/placement/placement.h"
 #include "backend/store/store.h"
 
-/* The object locked by tasks that execute a cluster.moves plan. */
-#define HA_PLAN_OBJECT "cluster"
-
 typedef struct HaManager HaManager;
+typedef struct HaPlacer HaPlacer; /* placement/placer.h */
 
 /* The store must be loaded. */
 HaManager *ha_manager_new(Agent *agent);
@@ -45,13 +43,11 @@ gboolean ha_manager_check_placement_rules(const HaManager *manager, const char *
                                           GError **error);
 /* Call after a task that repairs a placement rule violation (rule.mend) ends. Accepts NULL. */
 void ha_manager_save_rule_repair_error(HaManager *manager, const TaskInfo *info);
-/* Returns the freeze document, with a human-readable "text", as a new object; NULL if none. */
-json_t *ha_freeze_status_json(const Store *store);
-/* Answer ha.freeze, ha.thaw, ha.preview and cluster.moves. */
-void ha_freeze_serve(Request *request);
-void ha_serve_failover_resume(Request *request);
-void ha_serve_failover_preview(Request *request);
-void ha_placement_serve_migrations_plan(Request *request);
-/* Answer guest.place and guest.place_new. */
-void ha_placement_serve_place_guests(Request *request);
-void ha_placement_serve_place_new_guest(Request *request);
+/* Returns how many guests are under HA, or are being added. */
+guint ha_manager_count_guests(const HaManager *manager);
+/* Returns NULL for a NULL manager. */
+const HaPlacer *ha_manager_get_placer(const HaManager *manager);
+/* Whether the store has been up to date at some time since the agent started. */
+gboolean ha_manager_was_current(const HaManager *manager);
+/* Whether the keeper and the list of HA guests agree with this node's copy of the store. */
+gboolean ha_is_up_to_date(const HaManager *manager);

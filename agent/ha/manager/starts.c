@@ -74,7 +74,9 @@ static void on_nvram_and_tpm_restored(gpointer lacks_copy, const GError *error, 
 void ha_entry_start_guest(HaEntry *entry)
 {
     entry->busy = TRUE;
-    ha_restore_nvram_and_tpm(entry, on_nvram_and_tpm_restored, ha_entry_key_new(entry));
+    const HaFirmwareGuest local = ha_entry_describe_for_firmware(entry);
+    ha_firmware_restore(entry->manager->firmware, &local, on_nvram_and_tpm_restored,
+                        ha_entry_key_new(entry));
 }
 
 void ha_on_start_ended(Agent *agent, const TaskInfo *info)
@@ -174,7 +176,7 @@ static void retry_failed_guest_if_due(HaEntry *entry, const HaView *view, const 
     json_array_clear(next->tried);
     for (guint place = 0; options & ~tried && place < view->cluster.count; place++)
         if (tried & 1U << place)
-            wire_array_add(next->tried, ha_manager_node_name_at(entry->manager, place));
+            wire_array_add(next->tried, ha_members_name_at(entry->manager->members, place));
 }
 
 char *ha_entry_describe_risk(const HaEntry *entry)
@@ -194,7 +196,10 @@ char *ha_entry_describe_risk(const HaEntry *entry)
     if (entry->storage.name)
         return g_strdup_printf("storage %s has failed on %s", entry->storage.name,
                                entry->document->node);
-    return g_strdup(entry->firmware.error ? entry->firmware.error : "");
+
+    const char *unsaved =
+        ha_firmware_get_error(entry->manager->firmware, entry->document->number);
+    return g_strdup(unsaved ? unsaved : "");
 }
 
 void ha_publish_guest_status(HaEntry *entry, const HaView *view)

@@ -8,7 +8,6 @@
  */
 #include "agent/core/events.h"
 #include "agent/core/helper.h"
-#include "agent/core/inventory.h"
 #include "agent/guest/inventory/settings.h"
 #include "agent/ha/disk_check.h"
 #include "agent/ha/manager/private.h"
@@ -18,29 +17,9 @@
 #include "backend/guest/spec/spec.h"
 #include "backend/storage/handle.h"
 #include "backend/wire/message.h"
-#include "backend/wire/params/results.h"
 
 /* SUSPECT_SECONDS gives the other nodes a few polls to notice the same storage failure. */
 enum { SUSPECT_SECONDS = 3 * STORAGE_EVERY, HUNG_SECONDS = 150 };
-
-json_t *ha_storage_list_faults(const Agent *agent)
-{
-    g_autoptr(json_t) catalog = storage_catalog_read_for_this_node(agent);
-    json_t *faults = json_object();
-    JSON_MEMBERS (name, document, catalog) {
-        const StorageItem storage =
-            storage_item(inventory_find(agent->inventory, OBJECT_STORAGE, name));
-        const char *state = WIRE_OR(storage, state, "");
-        if (text_is_any(state, "failed", "silent"))
-            json_object_set_new(faults, name, json_string(state));
-    }
-    return faults;
-}
-
-static const json_t *storage_faults_reported_by_node(const HaManager *manager, const char *node)
-{
-    return json_object_get(json_object_get(manager->statuses, node), "storages");
-}
 
 /* A guest's disks on failed storages. */
 typedef struct {
@@ -63,14 +42,15 @@ static void add_suspect(Suspects *suspects, const GuestDiskSpec *disk)
 static char *find_failed_storage_of_guest(const HaEntry *entry, Suspects *suspects)
 {
     const Agent *agent = entry->manager->agent;
-    const json_t *faults = storage_faults_reported_by_node(entry->manager, agent->node);
+    const json_t *faults =
+        ha_statuses_get_storage_faults(entry->manager->placer.statuses, agent->node);
     const char *lost = NULL;
     if (!json_object_size(faults) || !ha_entry_is_local(entry))
         return NULL;
 
     g_autoptr(json_t) catalog = storage_catalog_read_for_this_node(agent);
-    g_autoptr(GuestSpec) spec =
-        ha_read_guest_spec(entry->manager, entry->document->kind, entry->document->number);
+    g_autoptr(GuestSpec) spec = ha_read_guest_spec(
+        entry->manager->agent->store, entry->document->kind, entry->document->number);
     for (const GuestDiskSpec *disk = spec ? spec->disks : NULL; disk; disk = disk->next) {
         g_autofree char *volume = NULL;
         const char *storage = disk->own && !disk->seed && disk->source
@@ -86,19 +66,6 @@ static char *find_failed_storage_of_guest(const HaEntry *entry, Suspects *suspec
     return g_strdup(lost);
 }
 
-void ha_storage_exclude_faulty_nodes(const HaEntry *entry, PlacementGuest *guest)
-{
-    const char *node;
-    for (guint i = 0; entry->storage.name && i < PLACEMENT_NODES_MAX &&
-                      *(node = ha_manager_node_name_at(entry->manager, i));
-         i++)
-        if (json_object_get(storage_faults_reported_by_node(entry->manager, node),
-                            entry->storage.name)) {
-            guest->gaps[i].disks = "a working storage";
-            guest->gaps[i].disks_absent = TRUE;
-        }
-}
-
 /* The other node must have published the state of its storages. */
 static gboolean can_run_elsewhere(const HaEntry *entry, const HaView *view)
 {
@@ -106,8 +73,8 @@ static gboolean can_run_elsewhere(const HaEntry *entry, const HaView *view)
     const guint node = placement_choose_node(&view->cluster, &guest.needs).node;
     return view->leased && !view->frozen && guest.moved < guest.moves &&
            node != PLACEMENT_NONE &&
-           storage_faults_reported_by_node(entry->manager,
-                                           ha_manager_node_name_at(entry->manager, node));
+           ha_statuses_get_storage_faults(entry->manager->placer.statuses,
+                                          ha_members_name_at(entry->manager->members, node));
 }
 
 typedef struct {

@@ -7,51 +7,21 @@
 #include "agent/ha/keeper_protocol.h"
 #include "agent/ha/manager/private.h"
 
-guint ha_manager_node_index(const HaManager *manager, const char *name)
-{
-    const json_t *nodes = json_object_get(manager->members, "nodes");
-    for (guint i = 0; i < json_array_size(nodes); i++)
-        if (g_strcmp0(ha_manager_node_name_at(manager, i), name) == 0)
-            return i;
-    return LEASE_NODES_MAX;
-}
-
-const char *ha_manager_node_name_at(const HaManager *manager, guint index)
-{
-    return wire_get_string(json_array_get(json_object_get(manager->members, "nodes"), index),
-                           "name", "");
-}
-
-gboolean ha_node_is_lost(const HaManager *manager, const char *node)
-{
-    return g_hash_table_contains(cluster_manager_lost_nodes(manager->agent->cluster), node);
-}
-
-gboolean ha_manager_node_has_guests(const HaManager *manager, const char *node)
-{
-    HASH_EACH (HaEntry, value, manager->entries) {
-        const HaGuestDocument *document = value->document;
-        if (g_str_equal(document->node, node) || g_str_equal(document->to, node))
-            return TRUE;
-    }
-    return FALSE;
-}
-
 void ha_view_fill(const HaManager *manager, HaView *view)
 {
     const Agent *agent = manager->agent;
     *view = (HaView){
-        .own = ha_manager_node_index(manager, agent->node),
+        .own = ha_members_index(manager->members, agent->node),
         .manages = cluster_store_is_leader(cluster_manager_get_store(agent->cluster)),
         .leased = manager->is_held,
         .frozen = ha_freeze_end_time(agent->store) > 0,
         .unable = ha_manager_get_watchdog_error(manager) && keeper_reply(manager->answer).idle};
 
-    ha_placement_build_cluster_input(manager, &view->cluster);
+    ha_placement_build_cluster_input(&manager->placer, &view->cluster);
     for (guint index = 0; index < view->cluster.count; index++) {
         const char *name = view->cluster.nodes[index].name;
         view->nodes[index] = (HaNode){ha_node_shutdown_state(agent->store, name),
-                                      ha_node_fenced_at(manager, name)};
+                                      ha_manager_node_fenced_at(manager, name)};
     }
 
     /* After a boot, the store still marks this node as leaving until
@@ -71,11 +41,13 @@ HaGuest ha_view_build_guest_state(const HaEntry *entry)
     const Guest *guest = is_ours ? ha_entry_find_local_guest(entry) : NULL;
 
     return (HaGuest){
-        .node = ha_manager_node_index(manager, document->node),
-        .to = *document->to ? ha_manager_node_index(manager, document->to) : LEASE_NODES_MAX,
+        .node = ha_members_index(manager->members, document->node),
+        .to =
+            *document->to ? ha_members_index(manager->members, document->to) : LEASE_NODES_MAX,
         .known = entry->known,
         .awaits_boot = entry->awaits_boot,
-        .needs = ha_placement_build_guest_input(manager, document->number, PLACEMENT_FAILOVER),
+        .needs = ha_placement_build_guest_input(&manager->placer, document->number,
+                                                PLACEMENT_FAILOVER),
         .claimed = is_ours && manager->session == ha_entry_get_owning_lease_session_id(entry),
         .runs = ha_guest_is_active(guest),
         .lingers = is_ours && ha_entry_has_leftover_processes(entry),

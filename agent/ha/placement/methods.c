@@ -6,11 +6,13 @@
 #include "agent/guest/rules/admission.h"
 #include "agent/guest/rules/bridge.h"
 #include "agent/guest/rules/obstacle.h"
-#include "agent/ha/manager/private.h"
-#include "agent/ha/placement/reach.h"
+#include "agent/ha/facts.h"
+#include "agent/ha/manager/manager.h"
+#include "agent/ha/placement/placer.h"
 #include "agent/replication/document.h"
 #include "backend/base/error.h"
 #include "backend/placement/answer.h"
+#include "backend/placement/rules.h"
 #include "backend/wire/params/guest.h"
 
 #include <stdlib.h>
@@ -23,18 +25,9 @@ gboolean ha_placement_is_ready(const Agent *agent, GError **error)
     if (!cluster_manager_corosync_conf(agent->cluster))
         return wire_fail(error, WIRE_ERROR_STATE,
                          "%s is not in a cluster, so there is no node to choose", agent->node);
-    return (agent->ha && agent->ha->members) ||
-           wire_fail(error, WIRE_ERROR_BUSY,
-                     "%s has not read its cluster's members yet: try again", agent->node);
-}
 
-void ha_placement_input_from_replies(const HaManager *manager, const json_t *answers,
-                                     PlacementCluster *cluster)
-{
-    ha_placement_build_cluster_input(manager, cluster);
-    for (guint i = 0; i < cluster->count; i++)
-        cluster->nodes[i].unresponsive_reason =
-            json_string_value(json_object_get(answers, cluster->nodes[i].name));
+    const HaPlacer *placer = ha_manager_get_placer(agent->ha);
+    return ha_members_check_known(agent, placer ? placer->members : NULL, error);
 }
 
 /* Chooses a node and returns a PlacementAnswer. Adds the guest to that node's load in
@@ -73,10 +66,10 @@ static json_t *place_guest(PlacementCluster *cluster, const PlacementGuest *gues
 
 /* ---- existing guests ---- */
 
-static gboolean add_allowed_node(const HaManager *manager, const char *node, const char *field,
+static gboolean add_allowed_node(const HaPlacer *placer, const char *node, const char *field,
                                  guint32 *nodes, GError **error)
 {
-    guint index = ha_manager_node_index(manager, node);
+    guint index = ha_members_index(placer->members, node);
     if (index == PLACEMENT_NONE)
         return wire_fail_field(error, WIRE_ERROR_NOT_FOUND, field,
                                "%s is not a member of the cluster", node);
@@ -86,40 +79,17 @@ static gboolean add_allowed_node(const HaManager *manager, const char *node, con
 
 /* Reads the nodes on which the guest may be placed: from its entry in params->places
  * ("vm/100=node2"), or else from params->targets. */
-static gboolean read_allowed_nodes(const HaManager *manager, const GuestPlaceParams *params,
+static gboolean read_allowed_nodes(const HaPlacer *placer, const GuestPlaceParams *params,
                                    const char *id, guint32 *nodes, GError **error)
 {
     STRINGS_EACH (text, params->places)
         if (g_str_has_prefix(text, id) && text[strlen(id)] == '=')
-            return add_allowed_node(manager, text + strlen(id) + 1, "places", nodes, error);
+            return add_allowed_node(placer, text + strlen(id) + 1, "places", nodes, error);
 
     STRINGS_EACH (text, params->targets)
-        if (!add_allowed_node(manager, text, "targets", nodes, error))
+        if (!add_allowed_node(placer, text, "targets", nodes, error))
             return FALSE;
     return TRUE;
-}
-
-void ha_placement_set_unmet_guest_needs(const HaManager *manager, const json_t *answers,
-                                        const char *id, PlacementGuest *guest)
-{
-    const char *node;
-    g_autoptr(json_t) replica =
-        replica_document_read(manager->agent->store, guest_number_in_id(id));
-
-    for (guint i = 0;
-         !guest->ha && i < PLACEMENT_NODES_MAX && *(node = ha_manager_node_name_at(manager, i));
-         i++) {
-        const json_t *answer = json_object_get(answers, node);
-        HaGuestProbe look = ha_guest_probe(ha_get_guest_prereq_check_result(answer, id));
-        const char *disks = replica_describe_disks_node_lacks(manager->agent, replica, node,
-                                                              look.unreached, look.shared);
-
-        guest->gaps[i].disks = disks;
-        guest->gaps[i].disks_absent = disks != look.unreached && disks != look.shared;
-        if (look.lacks)
-            guest->gaps[i].others = look.lacks;
-        guest->gaps[i].unknown = json_object_size(answer) == 0;
-    }
 }
 
 typedef struct {
@@ -137,19 +107,20 @@ static gboolean gather_guest_placement_input(const Agent *agent, const GuestPlac
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "guests",
                                "%s is not a guest ID such as vm/100", id);
 
-    gboolean is_up = !ha_node_is_lost(agent->ha, params->from) &&
+    const HaPlacer *placer = ha_manager_get_placer(agent->ha);
+    gboolean is_up = !ha_node_is_lost(agent, params->from) &&
                      !cluster_manager_node_has_left(agent->cluster, params->from);
     PlacementPurpose purpose = PLACEMENT_RECOVERY;
     if (is_up)
         purpose = PLACEMENT_MIGRATION;
-    else if (ha_manager_find_guest_entry(agent->ha, number))
+    else if (ha_owners_find_managed(placer->owners, number).document)
         purpose = PLACEMENT_FAILOVER;
 
     PlacementGuest *guest = &item->guest;
-    *guest = ha_placement_build_guest_input(agent->ha, number, purpose);
-    (void)add_allowed_node(agent->ha, params->from, "from", &guest->here, NULL);
-    ha_placement_set_unmet_guest_needs(agent->ha, answers, id, guest);
-    return read_allowed_nodes(agent->ha, params, id, &guest->named, error);
+    *guest = ha_placement_build_guest_input(placer, number, purpose);
+    (void)add_allowed_node(placer, params->from, "from", &guest->here, NULL);
+    ha_placement_set_unmet_guest_needs(placer, answers, id, guest);
+    return read_allowed_nodes(placer, params, id, &guest->named, error);
 }
 
 static int compare_requested_guests(const void *first, const void *second)
@@ -173,7 +144,8 @@ static void reply_with_nodes_chosen_for_guests(const json_t *answers, gpointer u
         json_array_append_new(rows, json_null());
     }
 
-    ha_placement_input_from_replies(request->agent->ha, answers, &cluster);
+    ha_placement_input_from_replies(ha_manager_get_placer(request->agent->ha), answers,
+                                    &cluster);
     qsort(items, params.guests.count, sizeof *items, compare_requested_guests);
     for (gsize i = 0; i < params.guests.count && !error; i++)
         json_array_set_new(rows, items[i].index,
@@ -196,8 +168,8 @@ void ha_placement_serve_place_guests(Request *request)
         return;
     }
 
-    ha_send_query_to_all_nodes(
-        request->agent->ha,
+    ha_placement_query_nodes(
+        ha_manager_get_placer(request->agent->ha),
         &(HaQuery){.calls = ha_build_guest_prereq_check_rpcs(params.from, only, FALSE),
                    .except = params.from,
                    .seconds = (guint)WIRE_OR(params, timeout, ANSWER_SECONDS),
@@ -349,7 +321,8 @@ static void reply_with_node_for_new_guest(const json_t *answers, gpointer user)
     PlacementCluster cluster;
     char *lacks[PLACEMENT_NODES_MAX] = {0};
 
-    ha_placement_input_from_replies(request->agent->ha, answers, &cluster);
+    ha_placement_input_from_replies(ha_manager_get_placer(request->agent->ha), answers,
+                                    &cluster);
     find_missing_resources(request->agent, &params, answers, &cluster, lacks);
     for (guint i = 0; i < cluster.count; i++)
         guest.gaps[i].others = lacks[i];
@@ -384,5 +357,5 @@ void ha_placement_serve_place_new_guest(Request *request)
         if (need->name)
             json_object_set_new(query.calls, need->method, json_object());
     add_admission_calls(&params, query.calls);
-    ha_send_query_to_all_nodes(request->agent->ha, &query);
+    ha_placement_query_nodes(ha_manager_get_placer(request->agent->ha), &query);
 }

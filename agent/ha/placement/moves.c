@@ -5,9 +5,10 @@
 #include "agent/cluster/nodes.h"
 #include "agent/guest/inventory/guests.h"
 #include "agent/ha/freeze.h"
-#include "agent/ha/manager/private.h"
-#include "agent/ha/placement/reach.h"
+#include "agent/ha/manager/manager.h"
+#include "agent/ha/placement/placer.h"
 #include "agent/ha/placement/rests.h"
+#include "agent/ha/placement/rules.h"
 #include "agent/store/document.h"
 #include "backend/base/error.h"
 #include "backend/guest/spec/spec.h"
@@ -60,14 +61,14 @@ static void intern_string(const PlanJob *job, const char **text)
         *text = g_string_chunk_insert_const(job->strings, *text);
 }
 
-static void build_cluster_model_for_placement(PlanJob *job, const HaManager *manager,
+static void build_cluster_model_for_placement(PlanJob *job, const HaPlacer *placer,
                                               const json_t *answers)
 {
-    g_autoptr(json_t) rules = document_read(manager->agent->store, HA_RULES_PATH, NULL);
-    ha_placement_input_from_replies(manager, answers, &job->cluster);
+    g_autoptr(json_t) rules = document_read(placer->agent->store, HA_RULES_PATH, NULL);
+    ha_placement_input_from_replies(placer, answers, &job->cluster);
     if (job->cluster.rules) {
-        job->rules = ha_rules_build(manager, rules);
-        ha_rules_add_to_placement_input(manager, job->rules, &job->cluster);
+        job->rules = ha_rules_build(placer, rules);
+        ha_rules_add_to_placement_input(placer, job->rules, &job->cluster);
     }
 
     for (guint i = 0; i < job->cluster.count; i++) {
@@ -83,13 +84,12 @@ static gint compare_numbers(gconstpointer a, gconstpointer b)
            ((const PlacementMovable *)b)->guest.number;
 }
 
-static void collect_movable_guests(PlanJob *job, const HaManager *manager,
-                                   const json_t *answers)
+static void collect_movable_guests(PlanJob *job, const HaPlacer *placer, const json_t *answers)
 {
-    HASH_EACH (const HaOwner, owner, manager->owners) {
+    HASH_EACH (const HaOwner, owner, ha_owners_get_all(placer->owners)) {
         PlacementMovable guest = {
-            ha_placement_build_guest_input(manager, owner->number, PLACEMENT_MIGRATION)};
-        ha_placement_set_unmet_guest_needs(manager, answers, owner->id, &guest.guest);
+            ha_placement_build_guest_input(placer, owner->number, PLACEMENT_MIGRATION)};
+        ha_placement_set_unmet_guest_needs(placer, answers, owner->id, &guest.guest);
 
         intern_string(job, &guest.guest.name);
         for (guint i = 0; i < job->cluster.count; i++) {
@@ -112,7 +112,7 @@ static void collect_movable_guests(PlanJob *job, const HaManager *manager,
     g_array_sort(job->guests, compare_numbers);
     for (guint i = 0; i < job->guests->len; i++) {
         int number = g_array_index(job->guests, PlacementMovable, i).guest.number;
-        const HaOwner *owner = g_hash_table_lookup(manager->owners, GINT_TO_POINTER(number));
+        const HaOwner *owner = ha_owners_find(placer->owners, number);
         GuestLabel label = {owner->id, owner->state};
         intern_string(job, &label.id);
         g_array_append_val(job->labels, label);
@@ -180,10 +180,10 @@ static void gather_lasting_load(PlanJob *job, const Store *store, const json_t *
     }
 }
 
-static gboolean has_passthrough(const HaManager *manager, int number)
+static gboolean has_passthrough(const HaPlacer *placer, int number)
 {
-    const HaOwner *owner = g_hash_table_lookup(manager->owners, GINT_TO_POINTER(number));
-    g_autoptr(GuestSpec) spec = ha_read_guest_spec(manager, owner->kind, number);
+    const HaOwner *owner = ha_owners_find(placer->owners, number);
+    g_autoptr(GuestSpec) spec = ha_read_guest_spec(placer->agent->store, owner->kind, number);
     if (!spec)
         return FALSE;
 
@@ -194,11 +194,11 @@ static gboolean has_passthrough(const HaManager *manager, int number)
 }
 
 /* Relief runs unattended, so it spares more guests than a balance on request does. */
-static void pin_guests_for_relief(PlanJob *job, const HaManager *manager)
+static void pin_guests_for_relief(PlanJob *job, const HaPlacer *placer)
 {
     const guint32 overloaded = placement_find_overloaded_nodes(&job->cluster, &job->balance);
     const gint64 now = wire_now_unix_seconds();
-    g_autoptr(json_t) rests = document_read(manager->agent->store, PLACEMENT_RESTS_PATH, NULL);
+    g_autoptr(json_t) rests = document_read(placer->agent->store, PLACEMENT_RESTS_PATH, NULL);
     for (guint i = 0; i < job->guests->len; i++) {
         PlacementMovable *guest = &g_array_index(job->guests, PlacementMovable, i);
         if (guest->pinned || !(guest->guest.here & overloaded))
@@ -206,7 +206,7 @@ static void pin_guests_for_relief(PlanJob *job, const HaManager *manager)
 
         if (placement_rests_contain(rests, g_array_index(job->labels, GuestLabel, i).id, now))
             guest->pinned = "it has migrated within the last hour";
-        else if (has_passthrough(manager, guest->guest.number))
+        else if (has_passthrough(placer, guest->guest.number))
             guest->pinned = "it uses a device of its node";
     }
 }
@@ -359,6 +359,7 @@ static void on_node_replies(const json_t *answers, gpointer user)
     json_t *given = json_deep_copy(request->params);
     const ClusterMovesParams params = cluster_moves_params(given);
     PlanJob *job = g_new(PlanJob, 1);
+    const HaPlacer *placer = ha_manager_get_placer(agent->ha);
     *job =
         (PlanJob){.given = given,
                   .params = params,
@@ -370,13 +371,13 @@ static void on_node_replies(const json_t *answers, gpointer user)
                               .copies = params.with_disks,
                               .above = (double)params.above / 100,
                               .by_cpu = g_strcmp0(params.by, "cpu") == 0},
-                  .node = ha_manager_node_index(agent->ha, params.node)};
+                  .node = ha_members_index(placer->members, params.node)};
 
-    build_cluster_model_for_placement(job, agent->ha, answers);
-    collect_movable_guests(job, agent->ha, answers);
+    build_cluster_model_for_placement(job, placer, answers);
+    collect_movable_guests(job, placer, answers);
     gather_loads_for_balancing(job, agent->store, answers);
     if (params.above)
-        pin_guests_for_relief(job, agent->ha);
+        pin_guests_for_relief(job, placer);
 
     request_serve_in_worker(request, "the search for a plan", PLAN_MS, plan_migrations, job,
                             migration_planning_job_free);
@@ -390,7 +391,8 @@ static gboolean may_run_moves(const Agent *agent, GError **error)
                          "no guest is moved while high availability is frozen: wait for the "
                          "end, or run 'gantry ha thaw'");
 
-    const char *mover = ha_find_node_with_running_migration(agent->ha, FALSE);
+    const char *mover = ha_find_node_with_running_migration(
+        agent, ha_manager_get_placer(agent->ha)->members, FALSE);
     if (mover)
         return wire_fail(error, WIRE_ERROR_BUSY,
                          "%s is migrating guests: try again when it is done", mover);
@@ -430,10 +432,10 @@ void ha_placement_serve_migrations_plan(Request *request)
         json_object_set_new(calls, "node.load", json_object());
     else if (g_strcmp0(params.by, "cpu") == 0)
         json_object_set_new(calls, "guest.list", json_object());
-    ha_send_query_to_all_nodes(request->agent->ha,
-                               &(HaQuery){.calls = calls,
-                                          .seconds = ANSWER_SECONDS,
-                                          .done = on_node_replies,
-                                          .drop = (GDestroyNotify)request_free,
-                                          .user = request});
+    ha_placement_query_nodes(ha_manager_get_placer(request->agent->ha),
+                             &(HaQuery){.calls = calls,
+                                        .seconds = ANSWER_SECONDS,
+                                        .done = on_node_replies,
+                                        .drop = (GDestroyNotify)request_free,
+                                        .user = request});
 }

@@ -2,13 +2,14 @@
  * same inputs and in the same order. */
 #include "agent/ha/alone.h"
 #include "agent/ha/freeze.h"
-#include "agent/ha/manager/private.h"
+#include "agent/ha/manager/manager.h"
+#include "agent/ha/placement/placer.h"
 #include "backend/base/error.h"
 #include "backend/placement/answer.h"
 #include "backend/wire/params/ha.h"
 
 typedef struct {
-    const HaManager *manager;
+    const HaPlacer *placer;
     PlacementCluster cluster; /* without the lost node */
     guint node;
     const char *obstacle; /* reason why no guest can fail over; or NULL */
@@ -17,25 +18,24 @@ typedef struct {
     json_t *rows; /* per-guest result rows; NULL if the caller needs none */
 } NodeFailure;
 
-static const char *find_failover_obstacle(const HaManager *manager,
+static const char *find_failover_obstacle(const HaPlacer *placer,
                                           const PlacementCluster *cluster)
 {
     guint left = 0;
     for (guint i = 0; i < cluster->count; i++)
         left += cluster->nodes[i].lost ? 0 : 1;
 
-    if (ha_freeze_end_time(manager->agent->store))
+    if (ha_freeze_end_time(placer->agent->store))
         return "high availability is frozen";
-    if (left == 1 && ha_is_two_node_with_qdevice(manager))
-        return ha_two_node_failover_obstacle(manager);
+    if (left == 1 && ha_is_two_node_with_qdevice(placer->agent))
+        return ha_two_node_failover_obstacle(placer->agent, placer->members);
     return left > cluster->count / 2 ? NULL : "no majority would be left";
 }
 
 static void add_row(const NodeFailure *failure, const PlacementGuest *guest, guint node,
                     const char *outcome, const char *reason)
 {
-    const HaOwner *owner =
-        g_hash_table_lookup(failure->manager->owners, GINT_TO_POINTER(guest->number));
+    const HaOwner *owner = ha_owners_find(failure->placer->owners, guest->number);
     const PlacementMoveRow row = {
         .id = owner->id,
         .name = owner->name,
@@ -79,16 +79,17 @@ static gint compare_guests(gconstpointer a, gconstpointer b)
     return one->ha != two->ha ? two->ha - one->ha : placement_compare_guests(one, two);
 }
 
-static GArray *list_guests_on_node(const HaManager *manager, const char *node)
+static GArray *list_guests_on_node(const HaPlacer *placer, const char *node)
 {
     GArray *guests = g_array_new(FALSE, FALSE, sizeof(PlacementGuest));
-    HASH_EACH (const HaOwner, owner, manager->owners) {
-        const HaEntry *entry = ha_manager_find_guest_entry(manager, owner->number);
-        if (!g_str_equal(entry ? entry->document->node : owner->node, node) ||
-            !(entry || guest_state_is_active(owner->state)))
+    HASH_EACH (const HaOwner, owner, ha_owners_get_all(placer->owners)) {
+        const HaGuestDocument *managed =
+            ha_owners_find_managed(placer->owners, owner->number).document;
+        if (!g_str_equal(managed ? managed->node : owner->node, node) ||
+            !(managed || guest_state_is_active(owner->state)))
             continue;
         PlacementGuest guest =
-            ha_placement_build_guest_input(manager, owner->number, PLACEMENT_FAILOVER);
+            ha_placement_build_guest_input(placer, owner->number, PLACEMENT_FAILOVER);
         g_array_append_val(guests, guest);
     }
 
@@ -110,14 +111,14 @@ static char *summarize_failure(const NodeFailure *failure)
     return g_string_free(text, FALSE);
 }
 
-static json_t *preview_node_failure(const HaManager *manager, const PlacementCluster *cluster,
+static json_t *preview_node_failure(const HaPlacer *placer, const PlacementCluster *cluster,
                                     guint node, json_t *rows)
 {
-    NodeFailure failure = {manager, *cluster, node, .rows = rows};
+    NodeFailure failure = {placer, *cluster, node, .rows = rows};
     failure.cluster.nodes[node].lost = TRUE;
-    failure.obstacle = find_failover_obstacle(manager, &failure.cluster);
+    failure.obstacle = find_failover_obstacle(placer, &failure.cluster);
 
-    g_autoptr(GArray) guests = list_guests_on_node(manager, cluster->nodes[node].name);
+    g_autoptr(GArray) guests = list_guests_on_node(placer, cluster->nodes[node].name);
     ARRAY_EACH (const PlacementGuest, guest, guests) {
         failure.unprotected += !guest->ha;
         if (guest->ha)
@@ -138,13 +139,13 @@ static json_t *preview_node_failure(const HaManager *manager, const PlacementClu
 
 void ha_serve_failover_preview(Request *request)
 {
-    const HaManager *manager = request->agent->ha;
+    const HaPlacer *placer = ha_manager_get_placer(request->agent->ha);
     const char *only = ha_preview_params(request->params).node;
     PlacementCluster cluster;
     GError *error = NULL;
 
     if (ha_placement_is_ready(request->agent, &error) && only &&
-        ha_manager_node_index(manager, only) == PLACEMENT_NONE)
+        ha_members_index(placer->members, only) == PLACEMENT_NONE)
         wire_error_set_field(&error, WIRE_ERROR_NOT_FOUND, "node",
                              "%s is not a member of the cluster", only);
     if (error) {
@@ -153,12 +154,12 @@ void ha_serve_failover_preview(Request *request)
     }
 
     json_t *nodes = json_array(), *guests = only ? json_array() : NULL;
-    ha_placement_build_cluster_input(manager, &cluster);
+    ha_placement_build_cluster_input(placer, &cluster);
     for (guint i = 0; i < cluster.count; i++)
         if (only ? g_str_equal(only, cluster.nodes[i].name) : !cluster.nodes[i].lost)
-            json_array_append_new(nodes, preview_node_failure(manager, &cluster, i, guests));
+            json_array_append_new(nodes, preview_node_failure(placer, &cluster, i, guests));
 
     request_reply_with_result(
         request, json_pack("{s:o,s:o*,s:I}", "nodes", nodes, "guests", guests, "protected",
-                           (json_int_t)g_hash_table_size(manager->entries)));
+                           (json_int_t)ha_manager_count_guests(request->agent->ha)));
 }

@@ -1,14 +1,22 @@
 #include "agent/ha/placement/reach.h"
 
-#include "agent/ha/manager/private.h"
+#include "agent/core/worker.h"
+#include "agent/ha/facts.h"
+#include "agent/ha/keeper_protocol.h"
 #include "agent/peer/session.h"
 #include "backend/base/wait.h"
+#include "backend/wire/message.h"
 #include "backend/wire/params/recovery.h"
 
 enum { DEFINITION_SECONDS = 15, POLL_US = 200000 };
 
+struct HaQueries {
+    const Agent *agent;
+    GSList *rounds; /* the pending AllNodesQuery */
+};
+
 typedef struct {
-    HaManager *manager;
+    HaQueries *queries;
     HaQuery query;
     json_t *answers;
     GPtrArray *replies;
@@ -63,7 +71,7 @@ static gpointer run_node_query(gpointer data, GError **error)
 
 static void all_nodes_query_free(AllNodesQuery *round)
 {
-    round->manager->rounds = g_slist_remove(round->manager->rounds, round);
+    round->queries->rounds = g_slist_remove(round->queries->rounds, round);
     json_decref(round->query.calls);
     json_decref(round->answers);
     g_ptr_array_unref(round->replies);
@@ -86,18 +94,18 @@ static void on_node_reply(gpointer answer, const GError *error, gpointer user)
     finish_node_queries_if_done(reply->round);
 }
 
-void ha_send_query_to_all_nodes(HaManager *manager, const HaQuery *query)
+void ha_send_query_to_all_nodes(HaQueries *queries, const json_t *members, const HaQuery *query)
 {
-    const Agent *agent = manager->agent;
+    const Agent *agent = queries->agent;
     AllNodesQuery *round = g_new(AllNodesQuery, 1);
-    *round = (AllNodesQuery){manager, *query, json_object(),
+    *round = (AllNodesQuery){queries, *query, json_object(),
                              g_ptr_array_new_with_free_func(g_free), 1};
-    manager->rounds = g_slist_prepend(manager->rounds, round);
+    queries->rounds = g_slist_prepend(queries->rounds, round);
 
-    const char *node;
-    for (guint i = 0; *(node = ha_manager_node_name_at(manager, i)); i++) {
+    WIRE_EACH (keeper_node, member, keeper_members(members).nodes) {
+        const char *node = member.name;
         if (json_object_size(query->calls) == 0 || g_strcmp0(node, query->except) == 0 ||
-            ha_node_is_lost(manager, node))
+            ha_node_is_lost(agent, node))
             continue;
 
         g_autofree char *key = g_strconcat("the agent of ", node, NULL);
@@ -115,14 +123,22 @@ void ha_send_query_to_all_nodes(HaManager *manager, const HaQuery *query)
     finish_node_queries_if_done(round);
 }
 
-void ha_cancel_all_node_queries(HaManager *manager)
+HaQueries *ha_queries_new(const Agent *agent)
 {
-    while (manager->rounds) {
-        AllNodesQuery *round = manager->rounds->data;
+    HaQueries *queries = g_new(HaQueries, 1);
+    *queries = (HaQueries){agent};
+    return queries;
+}
+
+void ha_queries_free(HaQueries *queries)
+{
+    while (queries->rounds) {
+        AllNodesQuery *round = queries->rounds->data;
         if (round->query.drop)
             round->query.drop(round->query.user);
         all_nodes_query_free(round);
     }
+    g_free(queries);
 }
 
 json_t *ha_build_guest_prereq_check_rpcs(const char *node, const char *guest, gboolean managed)

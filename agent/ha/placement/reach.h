@@ -6,8 +6,8 @@
  * changes, and periodically, since storages and bridges come and go. */
 #pragma once
 
+#include "agent/agent.h"
 #include "agent/ha/guest.h"
-#include "agent/ha/manager/manager.h"
 #include "backend/wire/struct.h"
 
 /* One node's reply to recovery.look for one guest. shared: disks on shared storage that its
@@ -31,10 +31,14 @@ typedef struct {
     gpointer user;
 } HaQuery;
 
-/* Queries all nodes concurrently. */
-void ha_send_query_to_all_nodes(HaManager *manager, const HaQuery *query);
+typedef struct HaQueries HaQueries;
+
+HaQueries *ha_queries_new(const Agent *agent);
 /* Drops all pending queries. Call at shutdown, when no worker replies any more. */
-void ha_cancel_all_node_queries(HaManager *manager);
+void ha_queries_free(HaQueries *queries);
+/* Queries the nodes of `members` (ha_members_get_list()) concurrently. */
+void ha_send_query_to_all_nodes(HaQueries *queries, const json_t *members,
+                                const HaQuery *query);
 /* Builds RPCs that ask what a node lacks to run `guest` (an ID; NULL: all guests) of `node`. */
 json_t *ha_build_guest_prereq_check_rpcs(const char *node, const char *guest, gboolean managed);
 /* Returns the guest's HaGuestProbe in a node's reply, borrowed, or NULL. */

@@ -1,5 +1,7 @@
 /* rule.list, rule.add, rule.set and rule.remove. */
-#include "agent/ha/manager/private.h"
+#include "agent/ha/manager/manager.h"
+#include "agent/ha/placement/placer.h"
+#include "agent/ha/placement/rules.h"
 #include "agent/rpc/dry_run.h"
 #include "agent/rpc/handlers.h"
 #include "agent/store/document.h"
@@ -37,7 +39,7 @@ void ha_rules_serve_list(Request *request)
     g_autoptr(json_t) document = document_read(request->agent->store, HA_RULES_PATH, NULL);
     json_t *rows = json_array();
     PlacementCluster cluster;
-    ha_placement_build_cluster_input(request->agent->ha, &cluster);
+    ha_placement_build_cluster_input(ha_manager_get_placer(request->agent->ha), &cluster);
 
     JSON_MEMBERS (name, stored, json_object_get(document, "rules")) {
         const PlacementRule *rule = placement_rules_find_by_name(cluster.rules, name);
@@ -50,10 +52,10 @@ void ha_rules_serve_list(Request *request)
 
 /* ---- changes ---- */
 
-static const char *resolve_guest(const HaManager *manager, const char *text, GError **error)
+static const char *resolve_guest(const HaPlacer *placer, const char *text, GError **error)
 {
     const HaOwner *found = NULL;
-    HASH_EACH (const HaOwner, owner, manager->owners) {
+    HASH_EACH (const HaOwner, owner, ha_owners_get_all(placer->owners)) {
         const SelectionGuest guest = {.id = owner->id, .name = owner->name};
         if (!selection_guest_is_called(guest, text))
             continue;
@@ -70,12 +72,12 @@ static const char *resolve_guest(const HaManager *manager, const char *text, GEr
     return found ? found->id : NULL;
 }
 
-static gboolean add_or_remove_guests_in_ha_rule(const HaManager *manager, WireStrings guests,
+static gboolean add_or_remove_guests_in_ha_rule(const HaPlacer *placer, WireStrings guests,
                                                 gboolean member, json_t *rule, GError **error)
 {
     json_t *ids = json_object_get(rule, "guests");
     STRINGS_EACH (text, guests) {
-        const char *id = resolve_guest(manager, text, error);
+        const char *id = resolve_guest(placer, text, error);
         if (!id)
             return FALSE;
 
@@ -88,14 +90,14 @@ static gboolean add_or_remove_guests_in_ha_rule(const HaManager *manager, WireSt
     return TRUE;
 }
 
-static gboolean validate_and_set_rule_nodes(const HaManager *manager, WireStrings nodes,
+static gboolean validate_and_set_rule_nodes(const HaPlacer *placer, WireStrings nodes,
                                             json_t *rule, GError **error)
 {
     guint32 seen = 0;
     STRINGS_EACH (text, nodes) {
         int priority;
         g_autofree char *name = placement_rule_parse_node(text, &priority);
-        guint node = ha_manager_node_index(manager, name);
+        guint node = ha_members_index(placer->members, name);
         if (!name)
             return wire_fail_field(
                 error, WIRE_ERROR_PARAMS, "nodes",
@@ -115,7 +117,7 @@ static gboolean validate_and_set_rule_nodes(const HaManager *manager, WireString
 }
 
 /* params: from rule.set, or from rule.add, which shares some of them. */
-static gboolean apply_rule_params(const HaManager *manager, const RuleSetParams *params,
+static gboolean apply_rule_params(const HaPlacer *placer, const RuleSetParams *params,
                                   json_t *rule, GError **error)
 {
     const char *stored_kind = ha_rule(rule).kind;
@@ -143,14 +145,13 @@ static gboolean apply_rule_params(const HaManager *manager, const RuleSetParams 
 
     if (params->given.guests)
         json_object_set_new(rule, "guests", json_array());
-    if (!add_or_remove_guests_in_ha_rule(manager, params->guests, TRUE, rule, error))
+    if (!add_or_remove_guests_in_ha_rule(placer, params->guests, TRUE, rule, error))
         return FALSE;
-    if (!add_or_remove_guests_in_ha_rule(manager, params->join, TRUE, rule, error))
+    if (!add_or_remove_guests_in_ha_rule(placer, params->join, TRUE, rule, error))
         return FALSE;
-    if (!add_or_remove_guests_in_ha_rule(manager, params->leave, FALSE, rule, error))
+    if (!add_or_remove_guests_in_ha_rule(placer, params->leave, FALSE, rule, error))
         return FALSE;
-    if (params->given.nodes &&
-        !validate_and_set_rule_nodes(manager, params->nodes, rule, error))
+    if (params->given.nodes && !validate_and_set_rule_nodes(placer, params->nodes, rule, error))
         return FALSE;
 
     const HaRule changed = ha_rule(rule);
@@ -168,17 +169,17 @@ static gboolean apply_rule_params(const HaManager *manager, const RuleSetParams 
     return TRUE;
 }
 
-static gboolean check_rule_satisfiable(const HaManager *manager, const json_t *document,
+static gboolean check_rule_satisfiable(const HaPlacer *placer, const json_t *document,
                                        const char *name, GError **error)
 {
-    g_autoptr(PlacementRules) rules = ha_rules_build(manager, document);
+    g_autoptr(PlacementRules) rules = ha_rules_build(placer, document);
     PlacementCluster cluster;
     if (!rules)
         return wire_fail(error, WIRE_ERROR_LIMIT, "at most %d guests can have placement rules",
                          PLACEMENT_RULED_MAX);
 
-    ha_placement_build_cluster_input(manager, &cluster);
-    ha_rules_add_to_placement_input(manager, rules, &cluster);
+    ha_placement_build_cluster_input(placer, &cluster);
+    ha_rules_add_to_placement_input(placer, rules, &cluster);
     g_autofree char *reason =
         placement_rule_find_contradiction(&cluster, placement_rules_find_by_name(rules, name));
     if (reason)
@@ -192,8 +193,9 @@ static StoreTransaction *build_placement_rule_transaction(const Request *request
 {
     const RuleSetParams params = rule_set_params(request->params);
     const Agent *agent = request->agent;
-    return apply_rule_params(agent->ha, &params, rule, error) &&
-                   check_rule_satisfiable(agent->ha, document, params.name, error)
+    return apply_rule_params(ha_manager_get_placer(agent->ha), &params, rule, error) &&
+                   check_rule_satisfiable(ha_manager_get_placer(agent->ha), document,
+                                          params.name, error)
                ? document_replace(agent->store, HA_RULES_PATH, document)
                : NULL;
 }

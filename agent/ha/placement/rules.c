@@ -2,11 +2,8 @@
 
 #include "agent/cluster/cluster.h"
 #include "agent/core/events.h"
-#include "agent/guest/inventory/guests.h"
-#include "agent/ha/manager/private.h"
+#include "agent/ha/placement/placer.h"
 #include "agent/store/document.h"
-#include "backend/base/error.h"
-#include "backend/placement/moves.h"
 
 #include <string.h>
 
@@ -31,17 +28,10 @@ void ha_rules_free(HaRules *rules)
 
 /* ---- rules as placement input ---- */
 
-static const HaOwner *find_guest_owner_by_id(const HaManager *manager, const char *id)
-{
-    const int number = guest_number_in_id(id);
-    const HaOwner *owner = g_hash_table_lookup(manager->owners, GINT_TO_POINTER(number));
-    return owner && g_str_equal(owner->id, id) ? owner : NULL;
-}
-
-static guint32 unsuitable_node_mask_for_guest(const HaManager *manager, int number)
+static guint32 unsuitable_node_mask_for_guest(const HaPlacer *placer, int number)
 {
     const PlacementGuest guest =
-        ha_placement_build_guest_input(manager, number, PLACEMENT_FAILOVER);
+        ha_placement_build_guest_input(placer, number, PLACEMENT_FAILOVER);
     guint32 unfit = 0;
     for (guint node = 0; node < PLACEMENT_NODES_MAX; node++)
         if (guest.gaps[node].disks || guest.gaps[node].others || guest.gaps[node].namesake)
@@ -49,12 +39,12 @@ static guint32 unsuitable_node_mask_for_guest(const HaManager *manager, int numb
     return unfit;
 }
 
-static void parse_rule_nodes(const HaManager *manager, WireStrings nodes, PlacementRule *rule)
+static void parse_rule_nodes(const HaPlacer *placer, WireStrings nodes, PlacementRule *rule)
 {
     STRINGS_EACH (text, nodes) {
         int priority = 0;
         g_autofree char *name = placement_rule_parse_node(text, &priority);
-        guint node = ha_manager_node_index(manager, name);
+        guint node = ha_members_index(placer->members, name);
         if (node == PLACEMENT_NONE)
             continue;
 
@@ -63,7 +53,7 @@ static void parse_rule_nodes(const HaManager *manager, WireStrings nodes, Placem
     }
 }
 
-PlacementRules *ha_rules_build(const HaManager *manager, const json_t *document)
+PlacementRules *ha_rules_build(const HaPlacer *placer, const json_t *document)
 {
     g_autoptr(PlacementRules) rules = placement_rules_new();
     JSON_MEMBERS (name, object, json_object_get(document, "rules")) {
@@ -75,10 +65,10 @@ PlacementRules *ha_rules_build(const HaManager *manager, const json_t *document)
         PlacementRule *rule = placement_rules_add(rules, name, kind);
         rule->failback = stored.failback;
         if (placement_rule_kind_has_nodes(kind))
-            parse_rule_nodes(manager, stored.nodes, rule);
+            parse_rule_nodes(placer, stored.nodes, rule);
 
         STRINGS_EACH (id, stored.guests) {
-            const HaOwner *owner = find_guest_owner_by_id(manager, id);
+            const HaOwner *owner = ha_owners_find_by_id(placer->owners, id);
             if (!owner)
                 continue;
             PlacementMember *member =
@@ -86,7 +76,7 @@ PlacementRules *ha_rules_build(const HaManager *manager, const json_t *document)
             if (!member)
                 return NULL;
             if (kind == PLACEMENT_TOGETHER)
-                member->unfit = unsuitable_node_mask_for_guest(manager, owner->number);
+                member->unfit = unsuitable_node_mask_for_guest(placer, owner->number);
         }
     }
 
@@ -94,87 +84,65 @@ PlacementRules *ha_rules_build(const HaManager *manager, const json_t *document)
     return g_steal_pointer(&rules);
 }
 
-static const PlacementRules *get_cached_placement_rules(const HaManager *manager)
+static const PlacementRules *get_cached_placement_rules(const HaPlacer *placer)
 {
-    const Store *store = manager->agent->store;
-    HaRules *cache = manager->rules;
+    const Store *store = placer->agent->store;
+    HaRules *cache = placer->rules;
     if (!store_get(store, HA_RULES_PATH))
         return NULL;
     if (cache->revision == store_get_current_revision(store) &&
-        cache->members == manager->members)
+        cache->members == ha_members_get_list(placer->members))
         return cache->built;
 
     g_autoptr(json_t) document = document_read(store, HA_RULES_PATH, NULL);
     placement_rules_free(cache->built);
     json_decref(cache->members);
-    *cache = (HaRules){ha_rules_build(manager, document), store_get_current_revision(store),
-                       json_incref(manager->members)};
+    *cache = (HaRules){ha_rules_build(placer, document), store_get_current_revision(store),
+                       json_incref(ha_members_get_list(placer->members))};
     return cache->built;
 }
 
 /* A migrating guest counts as being on its target node. */
-static const char *guest_node_after_migration(const HaManager *manager, int number)
+static const char *guest_node_after_migration(const HaPlacer *placer, int number)
 {
-    const HaEntry *entry = ha_manager_find_guest_entry(manager, number);
-    const HaOwner *owner = g_hash_table_lookup(manager->owners, GINT_TO_POINTER(number));
-    if (entry)
-        return *entry->document->to ? entry->document->to : entry->document->node;
+    const HaGuestDocument *managed = ha_owners_find_managed(placer->owners, number).document;
+    const HaOwner *owner = ha_owners_find(placer->owners, number);
+    if (managed)
+        return *managed->to ? managed->to : managed->node;
     return owner ? owner->node : NULL;
 }
 
-void ha_rules_add_to_placement_input(const HaManager *manager, const PlacementRules *rules,
+void ha_rules_add_to_placement_input(const HaPlacer *placer, const PlacementRules *rules,
                                      PlacementCluster *cluster)
 {
-    cluster->rules = rules ? rules : get_cached_placement_rules(manager);
+    cluster->rules = rules ? rules : get_cached_placement_rules(placer);
     for (guint i = 0; cluster->rules && i < cluster->rules->members->len; i++) {
         const PlacementMember *member = cluster->rules->members->pdata[i];
-        cluster->at[i] = (guint8)ha_manager_node_index(
-            manager, guest_node_after_migration(manager, member->number));
+        cluster->at[i] = (guint8)ha_members_index(
+            placer->members, guest_node_after_migration(placer, member->number));
     }
-}
-
-gboolean ha_manager_check_placement_rules(const HaManager *manager, const char *id,
-                                          const char *node, PlacementGroupPolicy group_policy,
-                                          GError **error)
-{
-    const HaOwner *owner = manager ? find_guest_owner_by_id(manager, id) : NULL;
-    guint place = owner ? ha_manager_node_index(manager, node) : PLACEMENT_NONE;
-    PlacementCluster cluster;
-    if (place == PLACEMENT_NONE || !store_get(manager->agent->store, HA_RULES_PATH))
-        return TRUE;
-
-    ha_placement_build_cluster_input(manager, &cluster);
-    PlacementGuest guest =
-        ha_placement_build_guest_input(manager, owner->number, PLACEMENT_MIGRATION);
-    guest.group_policy = group_policy;
-
-    g_autofree char *reason = placement_explain_forbidden_move(&cluster, &guest, place);
-    if (reason)
-        return wire_fail(error, WIRE_ERROR_STATE, "%s %s can't be placed on %s: %s", id,
-                         owner->name, node, reason);
-    return TRUE;
 }
 
 /* ---- removing deleted guests and nodes ---- */
 
-static gboolean is_guest_or_node_deleted(const HaManager *manager, const char *list,
+static gboolean is_guest_or_node_deleted(const HaPlacer *placer, const char *list,
                                          const char *item)
 {
     if (g_str_equal(list, "guests"))
-        return !find_guest_owner_by_id(manager, item);
+        return !ha_owners_find_by_id(placer->owners, item);
     g_autofree char *node = g_strndup(item, strcspn(item, ":"));
-    return cluster_manager_node_has_left(manager->agent->cluster, node);
+    return cluster_manager_node_has_left(placer->agent->cluster, node);
 }
 
 /* Removes deleted guests or nodes from the list, appends their names to gone, and returns how
  * many items remain. */
-static size_t remove_deleted_guests_or_nodes(const HaManager *manager, json_t *rule,
+static size_t remove_deleted_guests_or_nodes(const HaPlacer *placer, json_t *rule,
                                              const char *list, GString *gone)
 {
     json_t *items = json_object_get(rule, list);
     for (size_t i = json_array_size(items); i-- > 0;) {
         const char *item = json_string_value(json_array_get(items, i));
-        if (!item || !is_guest_or_node_deleted(manager, list, item))
+        if (!item || !is_guest_or_node_deleted(placer, list, item))
             continue;
 
         text_append_item(gone, ", ", "%.*s", (int)strcspn(item, ":"), item);
@@ -185,15 +153,15 @@ static size_t remove_deleted_guests_or_nodes(const HaManager *manager, json_t *r
 
 /* Removes deleted guests and nodes from a rule, and names them in gone. Returns FALSE if too
  * little is left of the rule to keep it. */
-static gboolean prune_rule(const HaManager *manager, json_t *rule, GString *gone)
+static gboolean prune_rule(const HaPlacer *placer, json_t *rule, GString *gone)
 {
     const HaRule stored = ha_rule(rule);
     PlacementRuleKind kind;
     if (!placement_rule_kind_from_name(stored.kind, &kind))
         return TRUE;
 
-    const size_t guests = remove_deleted_guests_or_nodes(manager, rule, "guests", gone);
-    const size_t nodes = remove_deleted_guests_or_nodes(manager, rule, "nodes", gone);
+    const size_t guests = remove_deleted_guests_or_nodes(placer, rule, "guests", gone);
+    const size_t nodes = remove_deleted_guests_or_nodes(placer, rule, "nodes", gone);
     if (!gone->len)
         return TRUE;
 
@@ -216,14 +184,14 @@ static void on_placement_rules_pruned(guint64 revision, const GError *error, gpo
     json_decref(sweep->texts);
 }
 
-void ha_rules_prune(const HaManager *manager)
+void ha_rules_prune(const HaPlacer *placer)
 {
-    Store *store = manager->agent->store;
+    Store *store = placer->agent->store;
     g_autoptr(json_t) document = document_read(store, HA_RULES_PATH, NULL);
     g_autoptr(json_t) texts = json_array(), kept = json_object();
     JSON_MEMBERS (name, rule, json_object_get(document, "rules")) {
         g_autoptr(GString) gone = g_string_new(NULL);
-        const gboolean stays = prune_rule(manager, rule, gone);
+        const gboolean stays = prune_rule(placer, rule, gone);
         if (stays)
             json_object_set(kept, name, rule);
         if (gone->len)
@@ -234,7 +202,7 @@ void ha_rules_prune(const HaManager *manager)
         return;
 
     RulePrune *sweep = g_new(RulePrune, 1);
-    *sweep = (RulePrune){manager->agent, g_steal_pointer(&texts)};
+    *sweep = (RulePrune){placer->agent, g_steal_pointer(&texts)};
     json_object_set(document, "rules", kept);
     if (json_object_size(kept) == 0)
         json_object_del(document, "rules");

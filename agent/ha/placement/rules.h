@@ -11,7 +11,8 @@
  * violated or a guest should fail back, and no node has migrated guests for a while. */
 #pragma once
 
-#include "agent/ha/manager/manager.h"
+#include "agent/ha/placement/placer.h"
+#include "agent/local/task_info.h"
 #include "backend/placement/rules.h"
 #include "backend/wire/struct.h"
 
@@ -31,12 +32,12 @@ void ha_rules_free(HaRules *rules);
 
 /* Builds the placement rules from the ha/rules store document; the caller frees them. Returns
  * NULL if the rules name too many guests. */
-PlacementRules *ha_rules_build(const HaManager *manager, const json_t *document);
+PlacementRules *ha_rules_build(const HaPlacer *placer, const json_t *document);
 /* Sets the placement rules in `cluster`, and the locations of their guests. If rules is NULL,
  * uses those in the store, which are valid until the main context runs again. */
-void ha_rules_add_to_placement_input(const HaManager *manager, const PlacementRules *rules,
+void ha_rules_add_to_placement_input(const HaPlacer *placer, const PlacementRules *rules,
                                      PlacementCluster *cluster);
-void ha_rules_prune(const HaManager *manager);
+void ha_rules_prune(const HaPlacer *placer);
 
 /* ---- rule_methods.c ---- */
 
@@ -50,5 +51,11 @@ StoreTransaction *ha_rules_build_removal(const Store *store, gpointer user, GErr
 
 /* ---- rule_repair.c ---- */
 
+typedef struct HaRuleRepair HaRuleRepair;
+
+HaRuleRepair *ha_rule_repair_new(const HaPlacer *placer);
+void ha_rule_repair_free(HaRuleRepair *repair);
 /* Starts rule.mend if placement rules are violated. Call about once a second. */
-void ha_rules_check_and_repair(HaManager *manager);
+void ha_rule_repair_poll(HaRuleRepair *repair);
+/* Call when rule.mend has ended. */
+void ha_rule_repair_save_error(HaRuleRepair *repair, const TaskInfo *info);

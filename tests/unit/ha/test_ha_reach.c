@@ -1,7 +1,6 @@
 /* Questions to other nodes (agent/ha/placement/reach.h) that are open when the agent stops. */
 #include "agent/cluster/cluster.h"
 #include "agent/core/worker.h"
-#include "agent/ha/manager/private.h"
 #include "agent/ha/placement/reach.h"
 
 static GHashTable *lost;
@@ -34,7 +33,7 @@ static void test_stop(void)
     AgentConfig config = {0};
     Agent agent = {.config = &config, .node = "node1", .workers = worker_pool_new()};
     g_autoptr(json_t) members = json_pack("{s:[{s:s}]}", "nodes", "name", "node2");
-    HaManager manager = {.agent = &agent, .members = members};
+    HaQueries *queries = ha_queries_new(&agent);
     int dropped = 0, ran = 0;
     lost = g_hash_table_new(g_str_hash, g_str_equal);
 
@@ -45,15 +44,15 @@ static void test_stop(void)
                                                   .data = &ran});
     for (int i = 0; i < 2; i++)
         ha_send_query_to_all_nodes(
-            &manager, &(HaQuery){.calls = ha_build_guest_prereq_check_rpcs("node1", NULL, TRUE),
-                                 .seconds = HA_REACH_SECONDS,
-                                 .done = on_answers,
-                                 .drop = count_drop,
-                                 .user = &dropped});
+            queries, members,
+            &(HaQuery){.calls = ha_build_guest_prereq_check_rpcs("node1", NULL, TRUE),
+                       .seconds = HA_REACH_SECONDS,
+                       .done = on_answers,
+                       .drop = count_drop,
+                       .user = &dropped});
 
-    ha_cancel_all_node_queries(&manager);
+    ha_queries_free(queries);
     g_assert_cmpint(dropped, ==, 2);
-    g_assert_null(manager.rounds);
 
     while (g_atomic_int_get(&ran) < WORKER_PER_KEY)
         g_usleep(1000);

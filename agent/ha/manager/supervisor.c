@@ -73,7 +73,7 @@ static void update_wanted_state_from_power_task(Agent *agent, const TaskInfo *in
 
 static gboolean has_fenced(const Agent *agent, const char *node)
 {
-    return agent->ha && ha_node_fenced_at(agent->ha, node) != 0;
+    return agent->ha && ha_manager_node_fenced_at(agent->ha, node) != 0;
 }
 
 const GuestSupervisor ha_supervisor = {

@@ -10,123 +10,14 @@
 #include "agent/cluster/cluster.h"
 #include "agent/core/alarms.h"
 #include "agent/ha/manager/private.h"
-#include "agent/store/document.h"
-#include "agent/store/guest_record.h"
 #include "backend/base/error.h"
 #include "backend/guest/spec/traits.h"
 
 #include <string.h>
 
-enum { /* seconds */ AGAIN = 5, STRAY_AFTER = 1, STRAY_ALARM = 3600 };
-
-/* ---- the guests' owner documents ---- */
-
-static void guest_owner_document_free(gpointer data)
-{
-    HaOwner *owner = data;
-    g_free(owner->id);
-    g_free(owner->name);
-    g_free(owner->native);
-    g_free(owner->node);
-    g_free(owner->from);
-    g_free(owner);
-}
-
-void ha_owners_reload(HaManager *manager, int number)
-{
-    HaOwner *owner = g_hash_table_lookup(manager->owners, GINT_TO_POINTER(number));
-    GPtrArray *same = owner ? g_hash_table_lookup(manager->natives, owner->native) : NULL;
-    if (same && g_ptr_array_remove(same, owner) && same->len == 0)
-        g_hash_table_remove(manager->natives, owner->native);
-    g_hash_table_remove(manager->owners, GINT_TO_POINTER(number));
-
-    g_autofree char *path = g_strdup_printf(GUEST_DOCUMENTS_FOLDER "/%d", number);
-    g_autoptr(json_t) object = document_read(manager->agent->store, path, NULL);
-    const GuestRecord record = guest_record(object);
-    const char *native = record.native;
-    if (!native)
-        return;
-
-    owner = g_new(HaOwner, 1);
-    *owner = (HaOwner){.number = number,
-                       .name = g_strdup(WIRE_OR(record, name, "")),
-                       .native = g_strdup(native),
-                       .node = g_strdup(record.node),
-                       .from = g_strdup(record.from)};
-    (void)guest_kind_from_name(record.kind, &owner->kind);
-    owner->id = g_strdup_printf("%s/%d", guest_kind_name(owner->kind), number);
-    (void)guest_state_from_name(record.state, &owner->state);
-
-    g_hash_table_insert(manager->owners, GINT_TO_POINTER(number), owner);
-    same = g_hash_table_lookup(manager->natives, native);
-    if (!same)
-        g_hash_table_insert(manager->natives, g_strdup(native), same = g_ptr_array_new());
-    g_ptr_array_add(same, owner);
-}
-
-void ha_owners_load_for_all_guests(HaManager *manager)
-{
-    manager->owners = g_hash_table_new_full(NULL, NULL, NULL, guest_owner_document_free);
-    manager->natives = g_hash_table_new_full(g_str_hash, g_str_equal, g_free,
-                                             (GDestroyNotify)g_ptr_array_unref);
-    DOCUMENT_EACH (document, manager->agent->store, GUEST_DOCUMENTS_FOLDER) {
-        int number = guest_number_from_path(document->path);
-        if (number && strchr(document->path, '/') == strrchr(document->path, '/'))
-            ha_owners_reload(manager, number);
-    }
-}
-
-const HaOwner *ha_entry_find_owning_node(const HaEntry *entry)
-{
-    return g_hash_table_lookup(entry->manager->owners,
-                               GINT_TO_POINTER(entry->document->number));
-}
+enum { /* seconds */ AGAIN = 5, STRAY_ALARM = 3600 };
 
 /* ---- namesakes ---- */
-
-static gboolean guest_uuid_or_path_is_cluster_unique(const HaEntry *entry)
-{
-    return guest_driver_of(entry->document->kind)->native_is_unique;
-}
-
-const HaOwner *ha_find_guest_with_same_lxc_path(const HaManager *manager, const HaOwner *owner,
-                                                const char *node)
-{
-    const GPtrArray *same = g_hash_table_lookup(manager->natives, owner->native);
-    PTR_EACH (const HaOwner, other,
-              guest_driver_of(owner->kind)->native_is_unique ? NULL : same) {
-        const HaEntry *entry = ha_manager_find_guest_entry(manager, other->number);
-        if (other->number != owner->number &&
-            (g_str_equal(other->node, node) ||
-             (entry && g_str_equal(entry->document->to, node))))
-            return other;
-    }
-    return NULL;
-}
-
-const HaOwner *ha_entry_find_same_named_guest(const HaEntry *entry, const char *node)
-{
-    const HaGuestDocument *document = entry->document;
-    const HaOwner owner = {document->number, document->kind, .native = document->native};
-    return ha_find_guest_with_same_lxc_path(entry->manager, &owner, node);
-}
-
-gboolean ha_entry_has_local_name_conflict(const HaEntry *entry)
-{
-    const Agent *agent = entry->manager->agent;
-    if (guest_uuid_or_path_is_cluster_unique(entry))
-        return FALSE;
-
-    const Guest *guest =
-        guest_table_find_by_uuid_or_path(agent->guests, entry->document->native);
-    if (guest && guest_identity_has_replaced(agent->guests, guest, entry->document->number))
-        return TRUE;
-    if (entry->copy.is_held)
-        return FALSE;
-
-    return (guest && guest->number != entry->document->number) ||
-           ha_entry_find_same_named_guest(entry, agent->node);
-}
 
 gboolean ha_manager_check_no_name_conflict(const HaManager *manager, int number, GError **error)
 {
@@ -161,7 +52,7 @@ static void set_has_local_definition(HaEntry *entry, gboolean is_held)
 static gboolean is_leftover_from_failover(const HaEntry *entry, const GuestSummary *summary)
 {
     const Agent *agent = entry->manager->agent;
-    const HaOwner *owner = ha_entry_find_owning_node(entry);
+    const HaOwner *owner = ha_owners_find(entry->manager->owners, entry->document->number);
     g_autofree char *node = NULL;
     g_autofree char *text =
         owner && g_str_equal(owner->from, agent->node)
@@ -208,26 +99,19 @@ gboolean ha_detect_stale_guest_definition(Agent *agent, const GuestSummary *summ
 
 /* ---- local leftovers of other nodes' guests ---- */
 
-gboolean ha_entry_runs_on_wrong_node(const HaEntry *entry)
-{
-    return entry->copy.astray && !ha_entry_is_local_or_incoming(entry) &&
-           ha_clock_now() > entry->copy.astray + STRAY_AFTER * G_TIME_SPAN_SECOND;
-}
-
 /* Returns TRUE if another node's guest runs here. Ignores a guest with a running task, such as
  * a migration, and one whose node is gone: an administrator may have started it (gate.h). */
 static gboolean runs_on_wrong_node(const HaEntry *entry, const Guest *guest)
 {
     const Agent *agent = entry->manager->agent;
     const HaGuestDocument *document = entry->document;
-    gboolean runs =
-        guest && guest_state_is_stable(guest)
-            ? ha_guest_is_active(guest)
-            : (entry->copy.is_held || guest_uuid_or_path_is_cluster_unique(entry)) &&
-                  ha_entry_has_leftover_processes(entry);
+    gboolean runs = guest && guest_state_is_stable(guest)
+                        ? ha_guest_is_active(guest)
+                        : (entry->copy.is_held || ha_entry_native_is_unique(entry)) &&
+                              ha_entry_has_leftover_processes(entry);
     return runs && !guest_table_guest_has_task(agent->guests, document->id) &&
            cluster_manager_corosync_conf(agent->cluster) &&
-           !ha_node_is_lost(entry->manager, document->node) &&
+           !ha_node_is_lost(entry->manager->agent, document->node) &&
            !cluster_manager_node_has_left(agent->cluster, document->node);
 }
 
@@ -296,19 +180,11 @@ static void reconcile_local_guest(HaEntry *entry, gboolean current)
 
     set_has_local_definition(entry, TRUE);
     if (current && ha_entry_is_local(entry) && !*document->to &&
-        ha_entry_find_owning_node(entry) && !guest_table_guest_has_task(guests, document->id)) {
+        ha_owners_find(entry->manager->owners, entry->document->number) &&
+        !guest_table_guest_has_task(guests, document->id)) {
         reserve_guest_number(entry);
         guest_table_claim_for_this_node(guests, document->id);
     }
-}
-
-static gboolean is_managed_by_ha(const HaManager *manager, const char *native)
-{
-    const GPtrArray *same = g_hash_table_lookup(manager->natives, native);
-    PTR_EACH (const HaOwner, owner, same)
-        if (ha_manager_find_guest_entry(manager, owner->number))
-            return TRUE;
-    return FALSE;
 }
 
 static void write_guest_list(HaManager *manager)
@@ -317,7 +193,7 @@ static void write_guest_list(HaManager *manager)
     HASH_EACH (const HaEntry, entry, manager->entries) {
         if (!ha_entry_has_local_name_conflict(entry))
             g_ptr_array_add(lines, g_strdup(entry->document->native));
-        if (entry->copy.is_held && !guest_uuid_or_path_is_cluster_unique(entry))
+        if (entry->copy.is_held && !ha_entry_native_is_unique(entry))
             g_ptr_array_add(lines, format_guest_list_line(entry));
     }
 
@@ -326,7 +202,7 @@ static void write_guest_list(HaManager *manager)
     g_auto(GStrv) before = ha_guest_list_get_saved_entries(manager->roll);
     for (char **native = before; *native; native++)
         if (guest_table_may_have_duplicate(manager->agent->guests, *native) &&
-            !is_managed_by_ha(manager, *native))
+            !ha_owners_has_managed(manager->owners, *native))
             g_ptr_array_add(lines, g_strdup(*native));
 
     ha_guest_list_replace(manager->roll, lines);
@@ -335,7 +211,7 @@ static void write_guest_list(HaManager *manager)
 
 void ha_reconcile_guests_on_this_node(HaManager *manager)
 {
-    gboolean current = ha_manager_store_is_current(manager);
+    gboolean current = ha_store_is_current(manager->agent);
     g_autoptr(GList) entries = g_hash_table_get_values(manager->entries);
     for (const GList *item = entries; item; item = item->next) {
         HaEntry *entry = item->data;

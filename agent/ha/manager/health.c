@@ -32,12 +32,13 @@ static HaHealth assess_guest_on_failed_node(const HaEntry *entry, const HaView *
             (int)ha_cold_start_seconds_left(entry), node);
     if (view->nodes[guest->node].away == HA_RETURNS)
         return format_health(RECOVERING, FALSE, "it waits for %s, which reboots", node);
-    if (view->cluster.count < HA_NODES_LEAST && !ha_is_two_node_with_qdevice(entry->manager))
+    if (view->cluster.count < HA_NODES_LEAST &&
+        !ha_is_two_node_with_qdevice(entry->manager->agent))
         return format_health(state, TRUE,
                              "%s %s, and two nodes need a quorum device for a failover", node,
                              what);
 
-    gint64 waits = ha_node_seconds_left_without_quorum(entry->manager, node);
+    gint64 waits = ha_node_seconds_left_without_quorum(entry->manager->alone, node);
     if (waits > 0 && !ha_freeze_seconds_left(entry->manager->agent->store))
         return format_health(
             RECOVERING, TRUE,
@@ -76,8 +77,10 @@ static HaHealth assess_guest_ha_protection(const HaEntry *entry, const HaView *v
         return format_health(UNPROTECTED, FALSE, "high availability is frozen");
 
     /* The cases below raise no alarm for the guest: the offline nodes have alarms. */
-    gboolean is_pair = present == 2 && ha_is_two_node_with_qdevice(entry->manager);
-    const char *obstacle = is_pair ? ha_two_node_failover_obstacle(entry->manager) : NULL;
+    gboolean is_pair = present == 2 && ha_is_two_node_with_qdevice(entry->manager->agent);
+    const char *obstacle =
+        is_pair ? ha_two_node_failover_obstacle(entry->manager->agent, entry->manager->members)
+                : NULL;
     if (obstacle)
         return format_health(UNPROTECTED, FALSE, "%s", obstacle);
     if (!is_pair && present - 1 <= view->cluster.count / 2)
@@ -90,12 +93,12 @@ HaHealth ha_health_assess(const HaEntry *entry, const HaView *view)
 {
     const HaManager *manager = entry->manager;
     const HaGuestDocument *document = entry->document;
-    const HaOwner *owner = ha_entry_find_owning_node(entry);
+    const HaOwner *owner = ha_owners_find(entry->manager->owners, entry->document->number);
     const HaGuest guest = ha_view_build_guest_state(entry);
     const char *node = document->node;
 
-    if (!ha_manager_store_is_current(manager) ||
-        (!manager->members && !store_is_standalone(manager->agent->store)))
+    if (!ha_store_is_current(manager->agent) ||
+        (!ha_members_get_list(manager->members) && !store_is_standalone(manager->agent->store)))
         return format_health(UNKNOWN, FALSE, "%s cannot reach a majority of the nodes",
                              manager->agent->node);
     if (guest.node == LEASE_NODES_MAX || store_is_standalone(manager->agent->store))
@@ -105,10 +108,11 @@ HaHealth ha_health_assess(const HaEntry *entry, const HaView *view)
             "or elsewhere after 'gantry guest take'",
             node, document->id);
 
-    if (view->frozen && ha_node_is_lost(manager, node))
+    if (view->frozen && ha_node_is_lost(manager->agent, node))
         return format_health(UNKNOWN, FALSE,
                              "%s is not seen, and keeps the guest until the freeze ends", node);
-    if (ha_node_is_lost(manager, node) || (guest.awaits_boot && view->nodes[guest.node].out_at))
+    if (ha_node_is_lost(manager->agent, node) ||
+        (guest.awaits_boot && view->nodes[guest.node].out_at))
         return assess_guest_on_failed_node(entry, view, &guest, "is not seen");
 
     if (document->failed)
@@ -116,7 +120,7 @@ HaHealth ha_health_assess(const HaEntry *entry, const HaView *view)
                              document->failure, document->id);
     if (*document->failure)
         return format_health(RECOVERING, TRUE, "%s", document->failure);
-    if (view->cluster.count < HA_NODES_LEAST && !ha_is_two_node_with_qdevice(manager))
+    if (view->cluster.count < HA_NODES_LEAST && !ha_is_two_node_with_qdevice(manager->agent))
         return format_health(
             UNPROTECTED, TRUE,
             "with two nodes and no quorum device it is stopped when either fails. Add a node "
@@ -145,10 +149,10 @@ HaHealth ha_health_assess(const HaEntry *entry, const HaView *view)
  * because this node is the leader and the guest's node cannot. */
 static gboolean this_node_raises_guest_alarm(const HaEntry *entry, const HaView *view)
 {
-    guint place = ha_manager_node_index(entry->manager, entry->document->node);
+    guint place = ha_members_index(entry->manager->members, entry->document->node);
     return ha_entry_is_local(entry) ||
            (view->manages && (place == LEASE_NODES_MAX || view->cluster.nodes[place].outdated ||
-                              ha_node_is_lost(entry->manager, entry->document->node)));
+                              ha_node_is_lost(entry->manager->agent, entry->document->node)));
 }
 
 void ha_health_update(HaManager *manager, const HaView *view)
