@@ -14,7 +14,7 @@ WIRE_STRUCT(CacheJournal, cache_journal, CACHE_JOURNAL)
 typedef struct {
     const GuestRootOps *roots;
     const char *template, *identity;
-    gboolean is_unprivileged;
+    uid_t owner;
     const Job *job;
 } Unpacking;
 
@@ -54,8 +54,7 @@ static char *identify_template(const Unpacking *work, GError **error)
 static gboolean fill_cache(const char *root, gconstpointer user, GError **error)
 {
     const Unpacking *work = user;
-    if (!work->roots->unpack_for_cache(root, work->template, work->is_unprivileged, work->job,
-                                       error))
+    if (!work->roots->unpack_for_cache(root, work->template, work->owner, work->job, error))
         return FALSE;
 
     g_autofree char *identity = identify_template(work, error);
@@ -75,7 +74,7 @@ gboolean guest_template_open_cache(GuestVolumes *volumes, const StorageDriver *d
 
     Unpacking work = {.roots = guest_driver_for_guest_id(volumes->guest)->roots,
                       .template = template,
-                      .is_unprivileged = spec->uid != 0,
+                      .owner = spec->uid,
                       .job = volumes->job};
     g_autofree char *identity = identify_template(&work, error);
     if (!identity)

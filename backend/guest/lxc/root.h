@@ -9,6 +9,8 @@
 
 #include <sys/types.h>
 
+enum { LXC_MAPPED_IDS = 65536 };
+
 /* Container IDs map to host IDs starting at `first`; first 0 is the identity mapping. */
 typedef struct {
     uid_t first;

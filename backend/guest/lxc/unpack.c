@@ -17,7 +17,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { MAPPED = 65536, FIRST_MIN = 100000, USERMOD_SECONDS = 30 };
+enum { FIRST_MIN = 100000, USERMOD_SECONDS = 30 };
 
 /* ---- subordinate IDs ---- */
 
@@ -36,7 +36,7 @@ static guint64 find_root_subid_range(const char *path, guint64 *free)
             continue;
 
         *free = MAX(*free, first + count);
-        if (!own && count >= MAPPED && text_is_any(parts[0], "root", "0"))
+        if (!own && count >= LXC_MAPPED_IDS && text_is_any(parts[0], "root", "0"))
             own = first;
     }
     return own;
@@ -47,7 +47,7 @@ gboolean lxc_subid_range_propose_if_none(LxcSubidRange *mapping)
     guint64 free = FIRST_MIN;
     guint64 users = find_root_subid_range("/etc/subuid", &free),
             groups = find_root_subid_range("/etc/subgid", &free);
-    *mapping = (LxcSubidRange){(uid_t)free, MAPPED};
+    *mapping = (LxcSubidRange){(uid_t)free, LXC_MAPPED_IDS};
     return !users && !groups;
 }
 
@@ -59,7 +59,7 @@ gboolean lxc_subid_range_ensure(LxcSubidRange *mapping, const Job *job, GError *
 
     if (!users && !groups) {
         g_autofree char *range = g_strdup_printf("%" G_GUINT64_FORMAT "-%" G_GUINT64_FORMAT,
-                                                 free, free + MAPPED - 1);
+                                                 free, free + LXC_MAPPED_IDS - 1);
         const char *words[] = {"usermod", "--add-subuids", range, "--add-subgids",
                                range,     "root",          NULL};
         if (!program_run(words, USERMOD_SECONDS, NULL, error))
@@ -73,7 +73,7 @@ gboolean lxc_subid_range_ensure(LxcSubidRange *mapping, const Job *job, GError *
         return wire_fail(error, WIRE_ERROR_CONFIG,
                          "/etc/subuid and /etc/subgid give root different ID ranges: use the "
                          "same 65536 IDs in both, such as root:100000:65536");
-    *mapping = (LxcSubidRange){(uid_t)users, MAPPED};
+    *mapping = (LxcSubidRange){(uid_t)users, LXC_MAPPED_IDS};
     return TRUE;
 }
 

@@ -37,13 +37,10 @@ static gboolean write_facts(const char *root, const LxcImage *image, GError **er
     return lxc_rootfs_write_file(rootfs, FACTS_FILE, 0600, text, error);
 }
 
-gboolean lxc_cache_fill(const char *root, const char *template, gboolean unprivileged,
-                        const Job *job, GError **error)
+gboolean lxc_cache_fill(const char *root, const char *template, uid_t owner, const Job *job,
+                        GError **error)
 {
-    LxcSubidRange mapping = {0};
-    if (unprivileged && !lxc_subid_range_ensure(&mapping, job, error))
-        return FALSE;
-
+    const LxcSubidRange mapping = {.first = owner, .count = LXC_MAPPED_IDS};
     if (!lxc_image_is_oci(template)) {
         if (!lxc_unpack_template(root, template, &mapping, job, error))
             return FALSE;

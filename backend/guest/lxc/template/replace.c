@@ -27,7 +27,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-enum { MAPPED_IDS = 65536, SIGNAL_SECONDS = 30 };
+enum { SIGNAL_SECONDS = 30 };
 
 static json_t *inspect_image(const char *template, const Job *job, GError **error)
 {
@@ -136,7 +136,7 @@ static char *fill_root(const char *native, const GuestSpec *old, GuestSpec *spec
         return NULL;
 
     const GuestDiskSpec *disk = guest_spec_disk(spec, "/");
-    const LxcSubidRange mapping = {.first = get_owner(old), .count = MAPPED_IDS};
+    const LxcSubidRange mapping = {.first = get_owner(old), .count = LXC_MAPPED_IDS};
     if (!lxc_oci_unpack(disk->source, disk->archive, &mapping, spec, job, error))
         return NULL;
     if (!guest_is_application(spec))
