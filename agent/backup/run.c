@@ -25,6 +25,7 @@
 #include "agent/store/sites.h"
 #include "agent/task/agent_call.h"
 #include "agent/task/config.h"
+#include "backend/backup/disk.h"
 #include "backend/backup/name.h"
 #include "backend/base/error.h"
 #include "backend/base/error_reason.h"
@@ -72,13 +73,12 @@ static char *expand_notes_template(const TaskRequest *request, const char *notes
     return g_string_free(text, FALSE);
 }
 
-/* Defaults to the previous chunk size: backups with different chunk sizes share no chunks. */
-static guint choose_chunk_size(const BackupRunParams *params, const BackupInfo *before)
+/* Returns the chunk size that was asked for in bytes, or 0. */
+static guint parse_chunk_size(const char *text)
 {
-    gboolean small = params->chunk_size && *params->chunk_size
-                         ? g_str_equal(params->chunk_size, "1M")
-                         : before->chunk_size == CHUNK_SIZE_SMALL;
-    return small ? CHUNK_SIZE_SMALL : CHUNK_SIZE;
+    if (!text || !*text)
+        return 0;
+    return g_str_equal(text, "1M") ? CHUNK_SIZE_SMALL : CHUNK_SIZE;
 }
 
 /* Periodically makes a backup read all of the guest's data, so that incremental backups do not
@@ -256,12 +256,14 @@ static gboolean back_up_to_store(const TaskRequest *request, BackupStore *store,
     if (!scratch)
         return FALSE;
 
+    const guint chunk_size =
+        disk_choose_chunk_size(parse_chunk_size(params.chunk_size), last.chunk_size, 0);
     GuestBackup backup = {
         .writer = writer,
         .packer = packer,
         .before = before,
         .alone = backup_format_is_vzdump(params.format),
-        .chunk_size = choose_chunk_size(&params, &last),
+        .chunk_size = chunk_size,
         .scratch = scratch,
         .freeze_seconds =
             params.no_freeze || backup_mode_halts_guest(request->params) ? 0 : freeze,
@@ -287,7 +289,7 @@ static gboolean back_up_to_store(const TaskRequest *request, BackupStore *store,
                  .cluster = backup_claims(request->params).cluster,
                  .node = config.node,
                  .job = WIRE_OR(params, job, backup_task_schedule_name(request)),
-                 .chunk_size = choose_chunk_size(&params, &last)}};
+                 .chunk_size = chunk_size}};
 
     decide_full_or_incremental(&params, last.full, &backup);
     if (!write_guest_backup(request, &backup, error))

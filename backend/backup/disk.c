@@ -12,10 +12,23 @@ enum { RESTORE_THREADS = 8 };
 
 /* ---- backing up ---- */
 
-/* Sets wanted[i] for each chunk that has to be read. */
-static gboolean select_chunks_to_read(DiskReader *reader, guint8 *wanted, GError **error)
+static gboolean fits_index(guint64 size, guint chunk_size)
 {
-    const guint64 chunk = reader->server.chunk_size;
+    return size <= (guint64)chunk_size * CHUNK_COUNT_MAX;
+}
+
+guint disk_choose_chunk_size(guint asked, gint64 previous, guint64 size)
+{
+    const gint64 wanted = asked ? asked : previous;
+    if (wanted == CHUNK_SIZE_SMALL && fits_index(size, CHUNK_SIZE_SMALL))
+        return CHUNK_SIZE_SMALL;
+    return CHUNK_SIZE;
+}
+
+/* Sets wanted[i] for each chunk that has to be read. */
+static gboolean select_chunks_to_read(DiskReader *reader, guint64 chunk, guint8 *wanted,
+                                      GError **error)
+{
     StorageExtent found = {0};
     while (disk_reader_next_extent(reader, found.offset + found.length, &found, error)) {
         if (!found.length)
@@ -43,6 +56,8 @@ static gboolean read_chunk(DiskReader *reader, ChunkWriter *packer, BackupIndex 
 
     chunk_writer_put_chunk(packer, index, position, buffer, length, before);
     job_throttle(reader->server.job, length);
+    disk_report_progress(&reader->server, "saving", backup_index_chunk_offset(index, position),
+                         index->size);
     return TRUE;
 }
 
@@ -62,15 +77,14 @@ static const ChunkDigest *previous_backup_chunk_digest(const BackupIndex *index,
     return backup_index_digest_at(previous, position);
 }
 
+/* Only reading a chunk reports progress and asks whether to go on. The question costs a system
+ * call, and a large disk has millions of chunks that are unchanged or empty. */
 static gboolean read_chunks(DiskReader *reader, ChunkWriter *packer, const guint8 *wanted,
                             const BackupIndex *previous, BackupIndex *index, DiskStats *stats,
                             GError **error)
 {
     for (guint i = 0; i < index->count; i++) {
         const ChunkDigest *last = previous_backup_chunk_digest(index, previous, i);
-        if (!job_may_continue(reader->server.job, error))
-            return FALSE;
-
         if (wanted[i]) {
             if (!read_chunk(reader, packer, index, i, last, error))
                 return FALSE;
@@ -80,9 +94,6 @@ static gboolean read_chunks(DiskReader *reader, ChunkWriter *packer, const guint
         } else if (!chunk_writer_put_zero_chunk(packer, index, i, error)) {
             return FALSE;
         }
-
-        disk_report_progress(&reader->server, "saving", backup_index_chunk_offset(index, i),
-                             index->size);
     }
     return TRUE;
 }
@@ -96,26 +107,29 @@ BackupIndex *disk_back_up(const DiskServer *server, ChunkWriter *packer,
         return NULL;
 
     const guint64 size = reader.size;
-    if (size > (guint64)server->chunk_size * CHUNK_COUNT_MAX)
-        return wire_fail_null(
-            error, WIRE_ERROR_LIMIT,
-            "%s is too large: a backup in chunks of %u MiB holds a disk of %u TiB",
-            server->what, server->chunk_size >> 20,
-            (server->chunk_size >> 20) * (CHUNK_COUNT_MAX >> 20));
+    const guint chunk_size = disk_choose_chunk_size(server->chunk_size, 0, size);
+    if (!fits_index(size, chunk_size))
+        return wire_fail_null(error, WIRE_ERROR_LIMIT,
+                              "%s is too large: a backup holds a disk of %u TiB", server->what,
+                              (chunk_size >> 20) * (CHUNK_COUNT_MAX >> 20));
+    if (chunk_size != server->chunk_size)
+        job_log(server->job, "%s is too large for small chunks, so it gets chunks of %u MiB",
+                server->what, chunk_size >> 20);
 
     const gboolean same_layout = previous && previous->fixed &&
-                                 previous->chunk_size == server->chunk_size &&
-                                 previous->size == size;
+                                 previous->chunk_size == chunk_size && previous->size == size;
     if (!size || (bitmap && !same_layout))
         return wire_fail_null(
             error, WIRE_ERROR_UNAVAILABLE,
             "cannot back up %s: its size or its dirty bitmap is not as expected", server->what);
 
-    g_autoptr(BackupIndex) index = backup_index_new_fixed(size, server->chunk_size);
+    g_autoptr(BackupIndex) index = backup_index_new_fixed(size, chunk_size);
     g_autofree guint8 *chunks = g_malloc0(index->count);
     DiskStats found = {.size = size};
-    if (!select_chunks_to_read(&reader, chunks, error) ||
-        !read_chunks(&reader, packer, chunks, previous, index, &found, error)) {
+    if (!select_chunks_to_read(&reader, chunk_size, chunks, error))
+        return NULL;
+
+    if (!read_chunks(&reader, packer, chunks, previous, index, &found, error)) {
         /* Chunks still in flight write to the index, so wait before freeing it. */
         (void)chunk_writer_flush(packer, NULL);
         return NULL;

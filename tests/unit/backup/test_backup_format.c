@@ -1,6 +1,7 @@
 /* The format of backups, against known values. */
 #include "backend/backup/backup.h"
 #include "backend/backup/blob.h"
+#include "backend/backup/disk.h"
 #include "backend/backup/name.h"
 #include "backend/backup/pxar/private.h"
 
@@ -117,6 +118,34 @@ static void test_goodbye(void)
         g_assert_cmpuint(g_array_index(rows, GoodbyeRow, i).hash, ==, expected[i]);
 }
 
+static void test_chunk_size(void)
+{
+    const guint64 most_small = (guint64)8 << 40;
+    const struct {
+        guint asked;
+        gint64 previous;
+        guint64 size;
+        guint chosen;
+    } cases[] = {
+        {0, 0, 1 << 30, 4 << 20}, /* the only size that Proxmox Backup Server reads */
+        {0, 4 << 20, 1 << 30, 4 << 20},
+        {0, 1 << 20, 1 << 30, 1 << 20},
+        {1 << 20, 0, 1 << 30, 1 << 20},
+        {1 << 20, 4 << 20, 1 << 30, 1 << 20},
+        {4 << 20, 1 << 20, 1 << 30, 4 << 20},
+        {0, 1 << 20, most_small, 1 << 20},
+        {0, 1 << 20, most_small + 1, 4 << 20},
+        {1 << 20, 0, most_small + 1, 4 << 20},
+        {0, -1, 1 << 30, 4 << 20}, /* a manifest may say anything */
+        {0, ((gint64)1 << 32) + (1 << 20), 1 << 30, 4 << 20},
+    };
+
+    for (size_t i = 0; i < G_N_ELEMENTS(cases); i++)
+        g_assert_cmpuint(
+            disk_choose_chunk_size(cases[i].asked, cases[i].previous, cases[i].size), ==,
+            cases[i].chosen);
+}
+
 int main(int argc, char **argv)
 {
     g_test_init(&argc, &argv, NULL);
@@ -124,5 +153,6 @@ int main(int argc, char **argv)
     g_test_add_func("/backup/index", test_index);
     g_test_add_func("/backup/names", test_names);
     g_test_add_func("/backup/goodbye", test_goodbye);
+    g_test_add_func("/backup/chunk-size", test_chunk_size);
     return g_test_run();
 }

@@ -137,7 +137,7 @@ static const char *explain_full_or_incremental_read(const GuestBackup *backup,
         return "reads everything";
     if (!index)
         return "reads everything: it has no earlier backup here";
-    if (index->chunk_size != backup->chunk_size)
+    if (index->chunk_size != disk->chunk_size)
         return "reads everything, since the last backup has chunks of another size";
     return "reads everything, since QEMU has no dirty bitmap (the VM was off, migrated, or its "
            "disk was resized)";
@@ -151,7 +151,7 @@ static void choose_disks_to_read_incrementally(LiveBackup *live)
         BackupIndex *index = guest_backup_read_previous_index(
             live->backup, wire_get_string(live->backup->info.disks, disk->target, ""));
         disk->changes = disk->changes && index && index->size == disk->size &&
-                        index->chunk_size == live->backup->chunk_size;
+                        index->chunk_size == disk->chunk_size;
         job_log(live->backup->job, "%s: %s", disk->target,
                 explain_full_or_incremental_read(live->backup, disk, index));
         g_ptr_array_add(live->before, index);
@@ -269,7 +269,8 @@ static gboolean back_up_running_vm(GuestBackup *backup, KvmDomain *domain, GErro
                        .frozen = {.domain = domain,
                                   .backup = backup,
                                   .bitmap = bitmap,
-                                  .before = before.bitmap},
+                                  .before = before.bitmap,
+                                  .is_indexed = TRUE},
                        .before = indexes};
 
     gboolean ok = kvm_fleecing_find_writable_disks(&live.frozen, error);

@@ -1,5 +1,6 @@
 #include "backend/guest/kvm/backup/fleecing.h"
 
+#include "backend/backup/disk.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/base/wait.h"
@@ -49,14 +50,14 @@ void kvm_fleecing_clear(KvmFleecing *frozen)
 
 /* ---- selecting the disks ---- */
 
-/* Returns whether the previous dirty bitmap is usable. Its granularity must equal the backup's
+/* Returns whether the previous dirty bitmap is usable. Its granularity must equal the disk's
  * chunk size, or parts of a chunk could not be read. */
-static gboolean has_usable_bitmap(const KvmFleecing *frozen, QemuNode inserted)
+static gboolean has_usable_bitmap(const KvmFleecing *frozen, QemuNode inserted,
+                                  guint chunk_size)
 {
     WIRE_EACH (qemu_bitmap, bitmap, inserted.bitmaps)
         if (g_strcmp0(bitmap.name, frozen->before) == 0)
-            return bitmap.recording && !bitmap.inconsistent &&
-                   bitmap.granularity == frozen->backup->chunk_size;
+            return bitmap.recording && !bitmap.inconsistent && bitmap.granularity == chunk_size;
     return FALSE;
 }
 
@@ -78,7 +79,10 @@ static gboolean add_disk(KvmFleecing *frozen, const json_t *drives, KvmXml *xml,
     disk->device = g_strdup(drive.qdev);
     disk->node = g_strdup(node);
     disk->size = (guint64)wire_get_integer(inserted.image, "virtual-size", 0);
-    disk->changes = has_usable_bitmap(frozen, inserted);
+    disk->chunk_size = frozen->backup->chunk_size;
+    if (frozen->is_indexed)
+        disk->chunk_size = disk_choose_chunk_size(disk->chunk_size, 0, disk->size);
+    disk->changes = has_usable_bitmap(frozen, inserted, disk->chunk_size);
     disk->scratch = -1;
     g_ptr_array_add(frozen->disks, disk);
     return TRUE;
@@ -227,7 +231,7 @@ static gboolean insert_copy_before_write_filter(const KvmFleecing *frozen,
     g_autofree char *filter = kvm_fleecing_format_name("cbw", disk->target);
     g_autofree char *scratch = kvm_fleecing_format_name("scratch", disk->target);
     json_t *added = dirty_bitmap_qmp_arguments(disk->node, frozen->bitmap);
-    wire_set_integer(added, "granularity", frozen->backup->chunk_size);
+    wire_set_integer(added, "granularity", disk->chunk_size);
     json_t *actions = json_pack("[{s:s,s:o}]", "type", "block-dirty-bitmap-add", "data", added);
     gboolean limits_to_changes = disk->changes && !frozen->seamless;
     if (limits_to_changes)

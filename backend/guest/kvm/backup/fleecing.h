@@ -20,6 +20,7 @@ typedef struct {
     char *device; /* QEMU's path of the drive */
     char *node;   /* the block node of the disk's image */
     guint64 size;
+    guint chunk_size; /* bytes: the granularity of its dirty bitmaps */
     gboolean changes; /* the previous dirty bitmap exists and is valid */
     int scratch;      /* -1: none */
 } KvmFleecingDisk;
@@ -38,6 +39,8 @@ typedef struct {
     /* Do not pause the VM if it has only one disk. The old dirty bitmap then stops recording
      * just after the new one starts, and the export covers the whole disk. */
     gboolean seamless;
+    /* The disks go into a backup's indexes, which limits how small their chunks can be. */
+    gboolean is_indexed;
     /* Exporting the disks themselves would crash this QEMU: see scratch_copy.h. The export of a
      * disk with `changes` then has only those. Set by kvm_fleecing_find_writable_disks(). */
     gboolean needs_copy;

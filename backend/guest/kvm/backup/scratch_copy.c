@@ -109,7 +109,7 @@ static void add_disk_actions(const KvmFleecing *frozen, const KvmFleecingDisk *d
                              json_t *actions)
 {
     json_t *bitmap = json_pack("{s:s,s:s}", "node", disk->node, "name", frozen->bitmap);
-    wire_set_integer(bitmap, "granularity", frozen->backup->chunk_size);
+    wire_set_integer(bitmap, "granularity", disk->chunk_size);
     add_action(actions, "block-dirty-bitmap-add", bitmap);
 
     g_autofree char *id = kvm_fleecing_format_name("job", disk->target);
