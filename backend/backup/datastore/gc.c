@@ -35,7 +35,13 @@ typedef struct {
     guint8 *bits;
     guint digest_offset; /* offset of the digest bytes that give a chunk's index in `bits` */
     CollectStats stats;
+    guint refused; /* indexes that Proxmox Backup Server refuses */
 } GcState;
+
+gboolean datastore_server_refuses_index(const BackupIndex *index)
+{
+    return index->fixed && index->chunk_size != CHUNK_SIZE;
+}
 
 static guint32 bit_index_for_digest(const GcState *gc, const ChunkDigest *digest)
 {
@@ -50,7 +56,7 @@ static gboolean is_chunk_marked_in_use(const GcState *gc, const ChunkDigest *dig
 
 /* ---- garbage collection: mark ---- */
 
-static gboolean mark_chunks_of_index(const GcState *gc, int directory, const char *name,
+static gboolean mark_chunks_of_index(GcState *gc, int directory, const char *name,
                                      GError **error)
 {
     g_autoptr(GBytes) bytes = datastore_file_read(directory, name, INDEX_FILE_MAX, error);
@@ -61,6 +67,7 @@ static gboolean mark_chunks_of_index(const GcState *gc, int directory, const cha
     if (!index)
         return FALSE;
 
+    gc->refused += datastore_server_refuses_index(index);
     for (guint i = 0; i < index->count; i++) {
         guint32 bit = bit_index_for_digest(gc, backup_index_digest_at(index, i));
         gc->bits[bit / 8] |= (guint8)(1u << bit % 8);
@@ -68,7 +75,7 @@ static gboolean mark_chunks_of_index(const GcState *gc, int directory, const cha
     return TRUE;
 }
 
-static gboolean mark_chunks_in_directory(const GcState *gc, const char *path, guint depth,
+static gboolean mark_chunks_in_directory(GcState *gc, const char *path, guint depth,
                                          GError **error)
 {
     struct stat status;
@@ -239,6 +246,13 @@ gboolean datastore_gc(BackupStore *base, CollectOptions options, const Job *job,
         return FALSE;
     if (!sweep_chunks(&gc, error))
         return FALSE;
+
+    if (options.complete && gc.refused > 0)
+        job_fall_short(job,
+                       "%s has disks in chunks of 1 MiB (%u in all backups). Proxmox Backup "
+                       "Server cannot read them, nor collect garbage beside them: back those "
+                       "VMs up with --chunk-size 4M, and delete their earlier backups",
+                       base->label, gc.refused);
 
     *stats = gc.stats;
     return TRUE;

@@ -22,7 +22,7 @@
 #define CHUNKS                                                                                 \
     ROW("chunk_size", WIRE_TYPE_STRING, false, .choices = "4M|1M", .label = "Chunk size",      \
         .help =                                                                                \
-            "1M makes a VM's later backups smaller, in four times as many files" BY_DEFAULT(   \
+            "1M makes a VM's later backups smaller, but Proxmox cannot read them" BY_DEFAULT(  \
                 "as before, initially 4M"))
 
 #define PROTECTED                                                                              \

@@ -147,6 +147,42 @@ def small_chunks(lab, rpc):
     disk_is(lab, "and that backup is the disk, too", saved["backup"], "/srv/local/was.raw")
 
 
+def chunk_size(lab, backup):
+    """As the header of the disk's index has it."""
+    return int(lab.run("od", "-An", "-tu8", "-j72", "-N8", f"{STORE}/{backup}/drive-virtio0.img.fidx"))
+
+
+def small_chunks_and_the_server(lab, rpc):
+    """Proxmox Backup Server opens only indexes with chunks of 4 MiB."""
+    def save(what, **params):
+        return done(what, rpc, "backup.run", guest="v1", namespace="server", **params)["result"]
+
+    usual = save("a first backup with the defaults")
+    same("has the server's chunk size", 4 << 20, chunk_size(lab, usual["backup"]))
+    unshared = save("one in small chunks", chunk_size="1M")
+    lab.run("touch", f"{STORE}/.gc-status")
+    shared = save("another, after a server has collected garbage there")
+    same("keeps them", 1 << 20, chunk_size(lab, shared["backup"]))
+    large = save("one in large chunks", chunk_size="4M")
+    same("only small chunks in a server's datastore get a warning", [False, True, False],
+         ["--chunk-size 4M" in str(saved.get("warnings")) for saved in (unshared, shared, large)])
+    lab.run("rm", f"{STORE}/.gc-status")
+    same("a clean-up does not mind them", None, done("a clean-up", rpc, "backup.clean")["result"].get("shortfalls"))
+    holds("but one for the server does", "--chunk-size 4M", rpc.task("backup.clean", complete=True)["result"].get("shortfalls"))
+
+
+def disk_outgrows_small_chunks(lab, rpc):
+    def save(what, **params):
+        return done(what, rpc, "backup.run", guest="v1", namespace="grown", **params)["result"]
+
+    save("a VM is saved in small chunks", chunk_size="1M")
+    lab.virsh("blockresize", "v1", "vda", f"{(8 << 40) + (4 << 20)}B")
+    grown = save("and again, with more of them than an index holds")
+    same("so its disk gets large ones", 4 << 20, chunk_size(lab, grown["backup"]))
+    lab.virsh("qemu-monitor-command", "v1", "--hmp", 'qemu-io -d virtio-disk0/virtio-backend "write -P 7 8T 4k"')
+    same("its dirty bitmap goes on", 4 << 20, save("after one write")["read"])
+
+
 def vm_comes_back(lab, rpc, backup):
     restored = done("the VM is restored beside the old one", rpc, "backup.restore", backup=backup, name="v2")
     same("it is there, and off", "stopped", rpc.state("v2"))
@@ -245,6 +281,8 @@ def test(lab):
     container_elsewhere(lab, rpc)
     shown(lab, rpc)
     small_chunks(lab, rpc)
+    small_chunks_and_the_server(lab, rpc)
+    disk_outgrows_small_chunks(lab, rpc)
 
 
 if __name__ == "__main__":
