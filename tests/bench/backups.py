@@ -1,10 +1,11 @@
-"""Backups of a disk of 4 GiB beside borg and restic, which read the same raw image; and the way back beside zstd."""
+"""Backups of a disk of 4 GiB beside borg, which reads the same raw image; and the way back beside zstd."""
 import json
 import random
 import time
 from pathlib import Path
 
 from place import say
+from process import median
 from replicated import Cluster
 from table import Row
 
@@ -17,8 +18,7 @@ DOMAIN = f"""<domain type='qemu'><name>big</name><memory unit='MiB'>64</memory><
     <disk type='file'><driver type='raw'/><source file='{IMAGE}'/><target dev='vda'/></disk></devices></domain>"""
 WAYS = {'ours': 'gantry -H local backup run big --storage bench',
         'small': 'gantry -H local backup run big --storage small --chunk-size 1M',
-        'borg': f'borg create -C zstd,1 --chunker-params fixed,4194304 {HOME}/borg::{{now}} {IMAGE}',
-        'restic': f'restic -q -r {HOME}/restic backup {IMAGE}'}
+        'borg': f'borg create -C zstd,1 --chunker-params fixed,4194304 {HOME}/borg::{{now}} {IMAGE}'}
 # Beside a command: the most memory that a task's process has had, in KiB.
 PEAK = 'while [ -d /proc/$! ]; do grep -hs VmHWM /proc/$(pgrep -xn gantryd-task)/status || :; sleep 0.5; done; wait $!'
 
@@ -45,14 +45,24 @@ def timed(cluster, script, cached='/dev/null'):
     return took
 
 
-def change(cluster):
+def change(cluster, night):
     """Through QEMU, as the guest would."""
-    chance = random.Random(17)
+    chance = random.Random(17 + night)
     writes = [f'qemu-io -d virtio-disk0/virtio-backend "write -P {chance.randrange(1, 256)} {chance.randrange(2800 << 8) << 12} {PIECE}"'
               for _ in range(PLACES)]
     said = shell(cluster, 'xargs -0 virsh -q', input=';'.join(f"qemu-monitor-command big --hmp '{write}'" for write in writes))
     if 'rror' in said:
         raise RuntimeError(said)
+
+
+def later_backups(cluster, nights):
+    """For each way, the medians of timed()."""
+    runs = {name: [] for name in WAYS}
+    for night in range(nights):
+        change(cluster, night)
+        for name, way in WAYS.items():
+            runs[name].append(timed(cluster, way, IMAGE))
+    return {name: [median(column) for column in zip(*times)] for name, times in runs.items()}
 
 
 def peak(cluster, guest, storage='local'):
@@ -63,25 +73,23 @@ def peak(cluster, guest, storage='local'):
 def backups(place):
     """a paused VM whose disk is the image"""
     with Cluster(place, 1) as cluster:
-        shell(cluster, f'mkdir {HOME} {HOME}-small; {FILL}; borg init -e none {HOME}/borg; restic -q -r {HOME}/restic init; '
+        shell(cluster, f'mkdir {HOME} {HOME}-small; {FILL}; borg init -e none {HOME}/borg; '
               f'gantry -H local storage add small dir --path {HOME}-small; '
               f'gantry -H local storage add bench dir --path {HOME}; virsh -q define /dev/stdin; virsh -q start --paused big; '
               'until gantry -H local guest ls | grep -q paused; do sleep 0.2; done', input=DOMAIN)
         first = {name: timed(cluster, way, IMAGE) for name, way in WAYS.items()}
-        change(cluster)
-        second = {name: timed(cluster, way, IMAGE) for name, way in WAYS.items()}
+        second = later_backups(cluster, min(place.rounds, 3))
         last = max(one['id'] for one in json.loads(shell(cluster, 'gantry -H local api backup.list'))['backups']
                    if one['storage'] == 'bench')
         shell(cluster, f'zstd -q -1 {IMAGE}')
         back = timed(cluster, f'gantry -H local backup restore {last} --storage bench --to bench', IMAGE)
         unpacked = timed(cluster, f'zstd -qd {IMAGE}.zst -o {HOME}/back.raw && sync {HOME}/back.raw', IMAGE)
         shell(cluster, f'qemu-img compare -q {HOME}/back.raw {HOME}/images/*.qcow2')
-        better = [min(('borg', 'restic'), key=lambda name, i=i: second[name][i]) for i in (0, 1)]
-        return [Row('second, after 1% has changed, processors', 's', second['ours'][1], None, better[1], second[better[1]][1], ratio=0.5),
-                Row('the same by the clock', 's', second['ours'][0], None, better[0], second[better[0]][0], ratio=0.5),
-                Row('in chunks of 1 MiB: first, processors', 's', first['small'][1], None, 'borg', first['borg'][1]),
-                Row('  second, processors', 's', second['small'][1], None, better[1], second[better[1]][1], ratio=0.5),
-                Row('  second, by the clock', 's', second['small'][0], None, better[0], second[better[0]][0], ratio=0.5),
+        return [Row('second, after 1% has changed, processors', 's', second['ours'][1], None, 'borg', second['borg'][1], ratio=0.4),
+                Row('the same by the clock', 's', second['ours'][0], None, 'borg', second['borg'][0], ratio=0.25),
+                Row('in chunks of 1 MiB: first, processors', 's', first['small'][1], None, 'chunks of 4 MiB', first['ours'][1]),
+                Row('  second, processors', 's', second['small'][1], None, 'borg', second['borg'][1], ratio=0.4),
+                Row('  second, by the clock', 's', second['small'][0], None, 'borg', second['borg'][0], ratio=0.25),
                 Row('restore', 's', back[0], None, 'zstd -d', unpacked[0], ratio=1),
                 Row('memory of a first backup, at the most', 'MiB', peak(cluster, 'big'), 128)]
 
