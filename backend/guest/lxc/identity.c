@@ -1,5 +1,6 @@
 #include "backend/guest/lxc/identity.h"
 
+#include "backend/base/directory.h"
 #include "backend/base/each.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
@@ -23,7 +24,7 @@
 
 #define ZONES "/usr/share/zoneinfo/"
 
-enum { KEYGEN_SECONDS = 300, ZONE_BYTES_MAX = 1 << 20 };
+enum { KEYGEN_SECONDS = 300, SSHD_FILES_MAX = 64, ZONE_BYTES_MAX = 1 << 20 };
 
 static gboolean regex_matches(const char *pattern, const char *text)
 {
@@ -370,17 +371,60 @@ static gboolean renew_host_key(const LxcRootfs *root, const char *type, const ch
     return done;
 }
 
+static gboolean remove_host_key(const LxcRootfs *root, const char *type, GError **error)
+{
+    g_autofree char *path = g_strdup_printf("etc/ssh/ssh_host_%s_key", type);
+    g_autofree char *public_path = g_strconcat(path, ".pub", NULL);
+    if (!lxc_rootfs_remove(root, path, error))
+        return FALSE;
+    return lxc_rootfs_remove(root, public_path, error);
+}
+
+static gboolean names_rsa_host_key(const LxcRootfs *root, const char *path)
+{
+    g_autofree char *line = find_in_file(root, path, "(?i)^[ \\t]*HostKey.*rsa");
+    return line != NULL;
+}
+
+/* Whether a line HostKey or HostKeyAlgorithms asks for RSA. Without one, sshd offers the keys
+ * that it finds. */
+static gboolean sshd_wants_rsa(const LxcRootfs *root)
+{
+    if (names_rsa_host_key(root, "etc/ssh/sshd_config"))
+        return TRUE;
+
+    g_auto(Descriptor) directory = lxc_rootfs_open_directory(root, "etc/ssh/sshd_config.d");
+    if (directory < 0)
+        return FALSE;
+
+    g_autofree char *opened = g_strdup_printf("/proc/self/fd/%d", directory);
+    g_autoptr(GPtrArray) names = directory_list(opened, NULL);
+    if (!names || names->len > SSHD_FILES_MAX)
+        return TRUE;
+
+    PTR_EACH (const char, name, names) {
+        g_autofree char *path = g_strconcat("etc/ssh/sshd_config.d/", name, NULL);
+        if (names_rsa_host_key(root, path))
+            return TRUE;
+    }
+    return FALSE;
+}
+
 static gboolean renew_host_keys(const LxcRootfs *root, const char *name, GError **error)
 {
-    static const char *const types[] = {"rsa", "ecdsa", "ed25519"};
-    for (size_t i = 0; i < G_N_ELEMENTS(types); i++)
-        if (!renew_host_key(root, types[i], name, error))
-            return FALSE;
+    if (!renew_host_key(root, "ed25519", name, error))
+        return FALSE;
+    if (!renew_host_key(root, "ecdsa", name, error))
+        return FALSE;
 
     /* Current ssh-keygen cannot generate DSA keys. */
-    if (!lxc_rootfs_remove(root, "etc/ssh/ssh_host_dsa_key", error))
+    if (!remove_host_key(root, "dsa", error))
         return FALSE;
-    return lxc_rootfs_remove(root, "etc/ssh/ssh_host_dsa_key.pub", error);
+
+    /* Generating an RSA key takes ten times as long as the rest of a clone. */
+    if (sshd_wants_rsa(root))
+        return renew_host_key(root, "rsa", name, error);
+    return remove_host_key(root, "rsa", error);
 }
 
 gboolean lxc_identity_renew(const LxcRootfs *root, const char *name, const Job *job,

@@ -122,6 +122,8 @@ def identity(lab, rpc):
     source = template(lab, {"etc/hostname": "LXC_NAME\n", "etc/machine-id": same_id, "var/lib/dbus/machine-id": same_id,
                             "etc/hosts": "127.0.1.1\tLXC_NAME alias\n127.0.0.1 localhost\n10.0.0.1 db",
                             "etc/ssh/ssh_host_ed25519_key": "shared", "etc/ssh/ssh_host_dsa_key": "shared",
+                            "etc/ssh/ssh_host_rsa_key": "shared", "etc/ssh/ssh_host_rsa_key.pub": "shared",
+                            "etc/ssh/sshd_config": "#HostKey /etc/ssh/ssh_host_rsa_key\n",
                             "etc/shadow": "root:!::0:::::\n"})
     create(rpc, "one", source, sshkeys=["ssh-ed25519 AAAA x"])
     create(rpc, "two.example.org", source)
@@ -142,6 +144,13 @@ def identity(lab, rpc):
         texts = {read(lab, name, path) for name in names} - {same_id + ".", "shared."}
         same(f"each has its own /{path}", 3, len(texts))
     same("no key of the template's is left", "", in_root(lab, "three", "grep -r shared etc/ssh || true"))
+
+    same("an RSA key that sshd does not ask for is removed", "", in_root(lab, "three", "find etc/ssh -name '*rsa*'"))
+    for name, file in (("five", "sshd_config"), ("six", "sshd_config.d/old.conf")):
+        in_root(lab, "three", "cd etc/ssh && rm -rf sshd_config* && mkdir sshd_config.d && "
+                f"echo shared >ssh_host_rsa_key && echo ' hostkey /etc/ssh/ssh_host_rsa_key' >{file}")
+        rpc.task("guest.clone", guest="three", name=name)
+        holds(f"one that {file} names is renewed", "ssh-rsa ", read(lab, name, "etc/ssh/ssh_host_rsa_key.pub"))
 
 
 def own_configuration(lab, rpc):
