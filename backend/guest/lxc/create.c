@@ -158,7 +158,7 @@ gboolean lxc_create(const GuestSettings *settings, const char *native, GuestSpec
     if (!fill_root(root, &mapping, spec, job, error))
         return FALSE;
 
-    g_autoptr(LxcRootfs) rootfs = lxc_rootfs_open(root->source, error);
+    g_autoptr(LxcRootfs) rootfs = lxc_rootfs_open_new(root->source, error);
     if (!rootfs)
         return FALSE;
     g_autofree char *init = lxc_rootfs_realpath_basename(rootfs, "sbin/init");
@@ -236,7 +236,7 @@ gboolean lxc_clone(const GuestSettings *settings, const char *source, const char
             job_log(job, "%s is the node's directory %s: both containers use it", disk->path,
                     disk->source);
 
-    g_autoptr(LxcRootfs) root = lxc_rootfs_open(guest_spec_disk(spec, "/")->source, error);
+    g_autoptr(LxcRootfs) root = lxc_rootfs_open_new(guest_spec_disk(spec, "/")->source, error);
     if (!root)
         return FALSE;
     if (!lxc_identity_renew(root, spec->hostname, job, error))

@@ -18,6 +18,7 @@ struct LxcRootfs {
     int directory;
     uid_t owner;
     gid_t group;
+    gboolean is_new; /* see lxc_rootfs_open_new() */
 };
 
 /* Opens a root file system. The directory's owner is taken as the container's root user. */
@@ -33,6 +34,14 @@ LxcRootfs *lxc_rootfs_open(const char *path, GError **error)
                                     "the root file system %s can't be opened", path);
     return g_memdup2(&(LxcRootfs){g_steal_fd(&directory), status.st_uid, status.st_gid},
                      sizeof(LxcRootfs));
+}
+
+LxcRootfs *lxc_rootfs_open_new(const char *path, GError **error)
+{
+    LxcRootfs *root = lxc_rootfs_open(path, error);
+    if (root)
+        root->is_new = TRUE;
+    return root;
 }
 
 void lxc_rootfs_free(LxcRootfs *root)
@@ -218,8 +227,10 @@ gboolean lxc_rootfs_write_data(const LxcRootfs *root, const char *path, mode_t m
     make_parents(root, path);
     /* Truncate only after writing, so that a full disk cannot leave the file empty. */
     g_auto(Descriptor) file = open_file_in_root(root, path, O_WRONLY | O_CREAT, mode);
-    gboolean written = file >= 0 && io_write_all(file, data, length) &&
-                       ftruncate(file, (off_t)length) == 0 && fsync(file) == 0;
+    gboolean written =
+        file >= 0 && io_write_all(file, data, length) && ftruncate(file, (off_t)length) == 0;
+    if (written && !root->is_new)
+        written = fsync(file) == 0;
     return check_file_operation_result(written, path, "written", error);
 }
 

@@ -13,6 +13,9 @@
 typedef struct LxcRootfs LxcRootfs;
 
 LxcRootfs *lxc_rootfs_open(const char *path, GError **error);
+/* For a root that no configuration names yet. Its files are not flushed one by one, since
+ * lxc_config_create() flushes them all before the container exists. */
+LxcRootfs *lxc_rootfs_open_new(const char *path, GError **error);
 void lxc_rootfs_free(LxcRootfs *root);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(LxcRootfs, lxc_rootfs_free)
 
