@@ -118,6 +118,11 @@ static gpointer query_container_state_in_thread(gpointer data)
  * is abandoned, and ends with this process. */
 static gboolean query_container_state(const char *native, GuestState *state)
 {
+    if (!lxc_monitor_is_listening(native)) {
+        *state = GUEST_STATE_STOPPED;
+        return TRUE;
+    }
+
     g_autoptr(GAsyncQueue) answer = g_async_queue_new();
     StateQuery *query = g_new(StateQuery, 1);
     *query = (StateQuery){g_strdup(native), g_async_queue_ref(answer)};
@@ -199,13 +204,16 @@ static gint64 deadline_after(gint64 seconds)
 /* Waits until the container's LXC monitor has run its stop hooks and exited. */
 static gboolean wait_for_lxc_monitor_exit(const char *native, GError **error)
 {
-    Waiter waiter = waiter_with_retry_timeout(NULL, CLEANUP_SECONDS, SLICE * (gint64)100);
-    while (lxc_monitor_is_listening(native))
+    /* It usually takes a few milliseconds. */
+    Waiter waiter = waiter_with_retry_timeout(NULL, CLEANUP_SECONDS, G_TIME_SPAN_MILLISECOND);
+    while (lxc_monitor_is_listening(native)) {
         if (!wait_before_retry(&waiter))
             return wait_fail(&waiter, error,
                              "container '%s' stopped, but its LXC monitor did not exit within "
                              "%d s; one of its hooks may be hung",
                              lxc_native_name(native), CLEANUP_SECONDS);
+        waiter.interval = MIN(waiter.interval * 9 / 8, SLICE * G_TIME_SPAN_MILLISECOND);
+    }
     return TRUE;
 }
 
