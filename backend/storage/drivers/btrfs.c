@@ -406,6 +406,20 @@ static gboolean take_subvolume_snapshot(const VolumeHandle *volume, const char *
                              create_subvolume_or_snapshot(copy, path), error);
 }
 
+/* Builds the snapshot as `hidden`, which a failure may leave behind. */
+static gboolean snapshot_with_nested(const VolumeHandle *volume, const char *path,
+                                     const char *hidden, const char *copy, const Job *job,
+                                     GError **error)
+{
+    if (!storage_copy_tree_as_replacement(path, hidden, path, job, error))
+        return FALSE;
+
+    g_auto(Descriptor) taken = open_directory(hidden);
+    (void)subvolume_set_read_only(taken, TRUE); /* fails harmlessly unless it is a subvolume */
+    return check_btrfs_errno(&volume->storage, "make", copy, rename_durably(hidden, copy),
+                             error);
+}
+
 static gboolean btrfs_snapshot(const VolumeHandle *volume, const char *snapshot, const Job *job,
                                GError **error)
 {
@@ -423,14 +437,18 @@ static gboolean btrfs_snapshot(const VolumeHandle *volume, const char *snapshot,
 
     if (g_str_has_prefix(snapshot, STORAGE_REPLICA_SNAPSHOT))
         return take_subvolume_snapshot(volume, path, copy, error);
-    gboolean ok = dir_tree_remove(hidden, error) &&
-                  storage_copy_tree_as_replacement(path, hidden, path, job, error);
-    int taken = ok ? open_directory(hidden) : -1;
-    (void)subvolume_set_read_only(taken, TRUE); /* fails harmlessly unless it is a subvolume */
-    io_close(&taken);
-    int problem = ok ? rename_durably(hidden, copy) : 0;
+
+    /* A paused guest waits for one transaction instead of three. Where this fails, as with an
+     * active swap file, the files can still be copied. */
+    if (storage_tree_is_bare_subvolume(path) && create_subvolume_or_snapshot(copy, path) == 0)
+        return TRUE;
+
+    if (!dir_tree_remove(hidden, error))
+        return FALSE;
+
+    const gboolean ok = snapshot_with_nested(volume, path, hidden, copy, job, error);
     (void)dir_tree_remove(hidden, NULL);
-    return ok && check_btrfs_errno(&volume->storage, "make", copy, problem, error);
+    return ok;
 }
 
 static gboolean btrfs_snapshot_delete(const VolumeHandle *volume, const char *snapshot,

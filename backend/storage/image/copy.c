@@ -233,6 +233,18 @@ static gboolean may_have_mounts_inside(const char *top)
     return FALSE;
 }
 
+gboolean storage_tree_is_bare_subvolume(const char *path)
+{
+    g_auto(Descriptor) top = open_directory(path);
+    if (!subvolume_fd_is_root(top) || subvolume_get_limit(top))
+        return FALSE;
+
+    g_autoptr(GPtrArray) nested = g_ptr_array_new_with_free_func(g_free);
+    if (nested_subvolumes_list(top, nested) != 0 || nested->len > 0)
+        return FALSE;
+    return !may_have_mounts_inside(path);
+}
+
 gboolean storage_copy_tree_to_subvolume(const char *from, const char *to, const Job *job,
                                         GError **error)
 {

@@ -50,5 +50,8 @@ gboolean storage_copy_tree_to_subvolume(const char *from, const char *to, const 
  * subvolume, so is the copy, with the same limit. model and `to` must have the same parent. */
 gboolean storage_copy_tree_as_replacement(const char *from, const char *to, const char *model,
                                           const Job *job, GError **error);
+/* Returns whether one btrfs snapshot copies all of the tree: it is a subvolume without a size
+ * limit, nested subvolumes or mounts. */
+gboolean storage_tree_is_bare_subvolume(const char *path);
 /* Returns the size limit of a btrfs subvolume; 0 if it has none, or is not a subvolume. */
 guint64 storage_subvolume_size_limit(const char *path);
