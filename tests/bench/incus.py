@@ -1,0 +1,64 @@
+"""The life of a Debian container on btrfs, beside Incus in the same node, in turns. incus_node.py does the work."""
+import json
+import os
+import subprocess
+from pathlib import Path
+
+from place import HERE, LAB, Place, say
+from process import median
+from table import Row
+
+TIME = 0.5     # of Incus's
+MEMORY = 0.33
+ROUNDS = 5     # at the most
+MANY = int(os.environ.get('INCUS_MANY', 100))
+MIB = 1 << 20
+STEPS = {'create': 'create a Debian container on btrfs', 'launch': 'create and start one',
+         'exec': 'run a command in it', 'snapshot': 'snapshot it while it runs', 'stop': 'stop it at once',
+         'rollback': 'roll it back', 'clone': 'clone it', 'delete': 'delete the clone',
+         'many': f'create and start {MANY} at once'}
+NOTES = {'many': 'their init only sleeps; sessions.max is raised'}
+
+
+def in_cache(recipe: Path) -> str:
+    """What the recipe makes in the lab's cache, as a node sees it."""
+    made = subprocess.run([recipe], check=True, text=True, stdout=subprocess.PIPE).stdout
+    return f'/srv/lab/{Path(made.strip()).name}'
+
+
+def measure(place: Place) -> dict:
+    """In a node of its own that is in no cluster, since Incus is in none."""
+    packages, debian = in_cache(HERE / 'incus-packages'), in_cache(LAB.parent / 'debian-guest')
+    lab = ('--name', f'b{os.getpid()}-incus')
+    try:
+        say(place.lab(*lab, 'up', '--apart', '1').strip())
+        # Each command is a session, and so is each call of a task.
+        place.lab(*lab, 'run', 'node1', 'tee', '-a', '/etc/gantry/gantryd.yaml',
+                  input=f'sessions:\n  max: {MANY + 64}\n')
+        place.lab(*lab, 'fault', 'hup', 'node1', 'gantryd')
+        return json.loads(place.lab(*lab, 'run', 'node1', '/usr/bin/python3', '-B',
+                                    '/opt/gantry/src/tests/bench/incus_node.py', packages, f'{debian}/debian.tar.zst',
+                                    str(min(place.rounds, ROUNDS)), str(MANY)))
+    finally:
+        place.lab(*lab, 'down')
+
+
+def incus(place: Place) -> list[Row]:
+    figures = measure(place)
+    ours, theirs, peer = figures['gantry'], figures['incus'], f'Incus {figures["version"]}'
+
+    rows = []
+    for step, what in STEPS.items():
+        rows.append(Row(what, 's', median(ours['elapsed'][step]), None, peer, median(theirs['elapsed'][step]),
+                        ratio=TIME, note=NOTES.get(step, '')))
+        rows.append(Row('  processor time of the node', 's', median(ours['cpu'][step]), None, peer,
+                        median(theirs['cpu'][step])))
+
+    rows.append(Row(f'memory of the daemons with {MANY} running containers', 'MiB', ours['daemons'] / MIB, None, peer,
+                    theirs['daemons'] / MIB, ratio=MEMORY, note='proportional set size, without libvirt'))
+    rows.append(Row("  with the containers' monitors", 'MiB', (ours['daemons'] + ours['monitors']) / MIB, None, peer,
+                    (theirs['daemons'] + theirs['monitors']) / MIB))
+    return rows
+
+
+GROUPS = {'incus': incus}
