@@ -215,5 +215,6 @@ int main(int argc, char **argv)
                                        {"@SKINS@\n", print_skins},
                                        {"@COLUMNS@\n", print_columns},
                                        {NULL, NULL}};
+    actions_register();
     return page_main(argc, argv, tables);
 }

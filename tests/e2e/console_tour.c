@@ -7,6 +7,7 @@
 #include "backend/base/error.h"
 #include "backend/wire/message.h"
 #include "tui/app/action/background.h"
+#include "tui/app/action/pending_action.h"
 #include "tui/app/console_private.h"
 #include "tui/app/frame.h"
 #include "tui/app/page/list_page.h"
@@ -174,9 +175,9 @@ static void await_event(void)
 static void draw(void)
 {
     for (;;) {
-        const gint64 before = console->last_frame;
+        const gint64 before = console->priv->last_frame;
         console_draw(console);
-        if (console->last_frame != before)
+        if (console->priv->last_frame != before)
             return;
         await_event();
     }
@@ -186,8 +187,8 @@ static void draw(void)
 static void settle(void)
 {
     draw();
-    for (int round = 0; round < 2 && (awaited || console->opening); round++) {
-        while (awaited || console->opening)
+    for (int round = 0; round < 2 && (awaited || console_get_opening_form(console)); round++) {
+        while (awaited || console_get_opening_form(console))
             await_event();
         draw();
     }
@@ -259,7 +260,7 @@ static void record_screen(const char *kind, const char *place)
 
 static GStrv read_hints(void)
 {
-    g_clear_pointer(&console->message, g_free);
+    console_hide_message(console);
     draw();
 
     g_autofree char *footer = read_rows(LINES - 1);
@@ -312,7 +313,7 @@ static void close_dialogs(void)
 
     console->screen->cursor_row = -1;
     console_discard_draft(console);
-    g_clear_pointer(&console->message, g_free);
+    console_hide_message(console);
 }
 
 /* Returns false if the view has been closed. */
@@ -644,6 +645,6 @@ static gboolean run_tour(gpointer unused)
     fclose(g_steal_pointer(&report));
     g_hash_table_unref(done);
     g_clear_pointer(&denials, g_ptr_array_unref);
-    g_main_loop_quit(console->loop);
+    g_main_loop_quit(console->priv->loop);
     return G_SOURCE_REMOVE;
 }

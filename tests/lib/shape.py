@@ -131,6 +131,9 @@ RULES = [
          ("agent/guest/reconcile/",)),
     Rule("the parts of HA are passed facts: only its manager sees its entries",
          r'#include "agent/ha/manager/private\.h"', but=("agent/ha/manager/", "agent/ha/methods.c")),
+    Rule("pages, forms and actions use tui/app/core/core.h, not the console's own state",
+         r'#include "tui/app/console_private\.h"',
+         tuple(name for name in SOURCES if re.match(r"tui/app/(?!core/)\w+/", name))),
     Rule("nothing includes the emulation of Proxmox VE", r'#include "agent/proxmox/.*', but=("agent/proxmox/",)),
     Rule("guests are managed without knowledge of Proxmox VE's keys",
          r'#include "backend/formats/(pveconf|vzdump)/.*|\b(proxmox_|Proxmox|PROXMOX_)\w+',
@@ -194,6 +197,7 @@ def main() -> int:
                   call_circle(tuple(f"agent/guest/{folder}/" for floor in GUEST_FLOORS[:2] for folder in floor))))
     found.append(("the files of the agent's HA call each other in no circle",
                   call_circle(tuple(name for name in SOURCES if re.match(r"agent/ha/(?!keeper/)", name)))))
+    found.append(("the files of the console call each other in no circle", call_circle(("tui/app/",))))
     broken = [(title, places) for title, places in found if places]
     for title, places in broken:
         print(f"{title}:", *places, sep="\n")

@@ -2,6 +2,7 @@
 #include "tui/app/frame.h"
 
 #include "backend/base/each.h"
+#include "tui/app/console_private.h"
 #include "tui/app/summary/charts.h"
 #include "tui/app/summary/guest_details.h"
 #include "tui/model/match.h"
@@ -112,7 +113,7 @@ static Box nth_column_of_box(Box box, int index, int count)
 static void draw_node_chart(Console *console, guint index, Box box)
 {
     const ModelNode *node = model_node_at(console_inventory(console), index);
-    ChartHistory **history = &console->activity->histories[index];
+    ChartHistory **history = &console->priv->activity->histories[index];
     if (!node || !is_owning_node_connected(console_inventory(console), &node->base)) {
         g_clear_pointer(history, chart_history_free);
         if (node)
@@ -125,7 +126,7 @@ static void draw_node_chart(Console *console, guint index, Box box)
     if (!*history && node->ready)
         *history = chart_history_new(console, inventory_ref_from_object(&node->base));
 
-    Chart chart = panels[console->activity->section].chart(node);
+    Chart chart = panels[console->priv->activity->section].chart(node);
     g_autofree char *label = g_strjoin(": ", node->name, chart.label, NULL);
     chart.label = label;
     (void)charts_draw(console, box, &chart, 1, &(ChartSource){*history, 1}, *history != NULL);
@@ -133,7 +134,7 @@ static void draw_node_chart(Console *console, guint index, Box box)
 
 static void draw_table(Console *console, int index, Box box)
 {
-    Activity *self = console->activity;
+    Activity *self = console->priv->activity;
     if (!self->tables[index])
         self->tables[index] =
             table_new(console_inventory(console), &panels[self->section].tables[index]);
@@ -158,10 +159,10 @@ static void draw_narrow_panel(Console *console, int nodes, int table, Box box)
 
 void activity_draw_panel(Console *console, Section section, Box box)
 {
-    if (!console->activity || console->activity->section != section) {
-        g_clear_pointer(&console->activity, activity_panel_free);
-        console->activity = g_new(Activity, 1);
-        *console->activity = (Activity){section, .extras = guest_details_new(console)};
+    if (!console->priv->activity || console->priv->activity->section != section) {
+        g_clear_pointer(&console->priv->activity, activity_panel_free);
+        console->priv->activity = g_new(Activity, 1);
+        *console->priv->activity = (Activity){section, .extras = guest_details_new(console)};
     }
 
     const bool has_charts = panels[section].chart != NULL;

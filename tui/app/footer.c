@@ -2,6 +2,7 @@
 #include "tui/app/frame.h"
 
 #include "tui/app/action/pending_action.h"
+#include "tui/app/console_private.h"
 #include "tui/app/menus.h"
 #include "tui/screen/text.h"
 #include "tui/widget/dialog.h"
@@ -200,8 +201,9 @@ static void draw_dialog_keys(Console *console, ScreenLine *bar, int columns)
     static const char *const usual[] = {"Esc", "cancel", NULL};
     Overlay *overlay = console_top_overlay(console);
     draw_blank_box(console->screen, (Box){bar->row, 0, 1, columns}, ROLE_KEYS);
-    if (console->remedy_label)
-        draw_key_hint(bar, columns + 1, "F2", console->remedy_label);
+    const char *remedy = console_get_shown_message(console).remedy_label;
+    if (remedy)
+        draw_key_hint(bar, columns + 1, "F2", remedy);
 
     const char *const *keys =
         overlay->class->key_hints ? overlay->class->key_hints(overlay) : usual;
@@ -211,22 +213,24 @@ static void draw_dialog_keys(Console *console, ScreenLine *bar, int columns)
 
 static void draw_filter(Console *console, ScreenLine *bar, int columns)
 {
-    const char *note = console->filter_error ? console->filter_error : "Enter keep  Esc cancel";
+    const char *note =
+        console->priv->filter_error ? console->priv->filter_error : "Enter keep  Esc cancel";
     screen_line_append_printf(bar, ROLE_ACCENT, "/");
     int room = MAX(columns - bar->column - 2 - text_display_width(note, TRUE), 20);
-    text_input_draw(&console->filter, console->screen, bar->row, bar->column, room);
+    text_input_draw(&console->priv->filter, console->screen, bar->row, bar->column, room);
     bar->column += room + 1;
-    screen_line_append_printf(bar, console->filter_error ? ROLE_ERROR : ROLE_DIM, "%s", note);
+    screen_line_append_printf(bar, console->priv->filter_error ? ROLE_ERROR : ROLE_DIM, "%s",
+                              note);
 }
 
 /* Draws the message so that its last line is at `row`. */
-static void draw_message(Console *console, int row)
+static void draw_message(Console *console, ShownMessage message, int row)
 {
     int columns = screen_columns(console->screen);
     g_autofree char *text =
-        console->remedy_label && console->message_role != ROLE_TEXT
-            ? g_strdup_printf("%s  F2: %s", console->message, console->remedy_label)
-            : g_strdup(console->message);
+        message.remedy_label && message.role != ROLE_TEXT
+            ? g_strdup_printf("%s  F2: %s", message.text, message.remedy_label)
+            : g_strdup(message.text);
     g_auto(GStrv) lines = text_wrap(text, columns - 2);
     int count = (int)MIN(g_strv_length(lines), (guint)MESSAGE_LINES);
     if (!count)
@@ -234,7 +238,7 @@ static void draw_message(Console *console, int row)
 
     draw_blank_box(console->screen, (Box){row - count + 1, 0, count, columns}, ROLE_TEXT);
     (void)dialog_draw_error_text(console->screen, (Box){row - count + 1, 1, count, columns - 2},
-                                 0, console->message_role, text);
+                                 0, message.role, text);
 
     /* Show the key that opens earlier messages and their logs. */
     ScreenLine bar = {console->screen, row, columns - (int)strlen("M messages") - 2};
@@ -248,21 +252,24 @@ void footer_draw(Console *console)
 {
     int row = screen_rows(console->screen) - 1, columns = screen_columns(console->screen);
     ScreenLine bar = {console->screen, row, 1};
-    if (console->message && g_get_monotonic_time() > console->message_until &&
-        !console->remedy_label)
-        g_clear_pointer(&console->message, g_free);
+    if (g_get_monotonic_time() > console->message_until &&
+        !console_get_shown_message(console).remedy_label)
+        console_hide_message(console);
 
+    const ShownMessage message = console_get_shown_message(console);
+    const PendingAction *opening = console_get_opening_form(console);
     if (console->overlays->len)
         draw_dialog_keys(console, &bar, columns);
     else if (console->filtering)
         draw_filter(console, &bar, columns);
-    else if (console->opening && !console->message)
+    else if (opening && !message.text)
         draw_printf(console->screen, row, 1, columns - 2, ROLE_ACCENT,
-                    "Waiting for %s. Esc cancels.", console->opening->node);
-    else if (!console->message)
+                    "Waiting for %s. Esc cancels.", opening->node);
+    else if (!message.text)
         draw_key_bar(console, &bar, columns);
 
-    if (console->message)
-        draw_message(console, row - (console->overlays->len ? !console->message_answers_dialog
-                                                            : console->filtering));
+    if (message.text)
+        draw_message(
+            console, message,
+            row - (console->overlays->len ? !message.answers_dialog : console->filtering));
 }

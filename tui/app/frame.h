@@ -10,7 +10,7 @@
  */
 #pragma once
 
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 #include "tui/app/page/page.h"
 #include "tui/app/page/sections.h"
 
@@ -38,6 +38,7 @@ void frame_cycle_tab(Console *console, int by);
 bool frame_handle_click(Console *console, int row, int column);
 
 /* activity.c */
+struct Activity;
 /* Whether the section has a panel of recent activity, for the space below a short list. */
 bool section_has_activity_panel(Section section);
 void activity_draw_panel(Console *console, Section section, Box box);

@@ -3,6 +3,7 @@
 
 #include "backend/base/each.h"
 #include "config.h"
+#include "tui/app/console_private.h"
 #include "tui/app/issue_list.h"
 #include "tui/model/units.h"
 #include "tui/screen/text.h"
@@ -131,17 +132,6 @@ static void draw_noun(ScreenLine *bar, const char *noun, guint count)
     enum { ROOM = 34 };
     if (bar->column + ROOM < screen_columns(bar->screen))
         screen_line_append_printf(bar, ROLE_KEYS, " %s%s", noun, count == 1 ? "" : "s");
-}
-
-/* Returns the name that the user gave the cluster. Otherwise prefers the cluster's own name to
- * that of the node used to connect. */
-const char *console_cluster_display_name(const Console *console)
-{
-    const ClusterSetup *setup = &console->options->clusters[console->cluster];
-    const ModelNode *node = action_choose_node_to_query(console_inventory(console), NULL);
-    if (node && node->cluster && strcmp(setup->targets[0].target, setup->name) == 0)
-        return node->cluster;
-    return cluster_name(console_current_cluster(console));
 }
 
 void health_draw(Console *console)

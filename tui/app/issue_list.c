@@ -4,6 +4,7 @@
 #include "backend/wire/remedy.h"
 #include "tui/app/action/remedy.h"
 #include "tui/app/action/results.h"
+#include "tui/app/console_private.h"
 #include "tui/app/frame.h"
 #include "tui/app/page/list_page.h"
 #include "tui/app/page/sections.h"
@@ -212,7 +213,8 @@ const json_t *issue_list_get_issues(IssueList *self)
 
     /* Collecting walks all guests. The frame that answers a key leaves that to the next tick.
      */
-    const bool answers_key = self->console->last_frame - self->console->last_key < KEY_FRAME;
+    const bool answers_key =
+        self->console->priv->last_frame - self->console->last_key < KEY_FRAME;
     if (self->issues && answers_key && self->collected + 1 == monotonic_seconds())
         return self->issues;
 

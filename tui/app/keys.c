@@ -1,14 +1,15 @@
 #include "backend/base/each.h"
 #include "backend/base/text.h"
 #include "tui/app/action/command_line.h"
-#include "tui/app/action/remedy.h"
+#include "tui/app/console_private.h"
 #include "tui/app/frame.h"
 #include "tui/app/menus.h"
+#include "tui/app/migration/migrate.h"
 #include "tui/app/page/list_page.h"
 #include "tui/app/page/sections.h"
-#include "tui/app/page/table_view.h"
 #include "tui/app/panes.h"
 #include "tui/app/summary/history.h"
+#include "tui/app/user_commands.h"
 #include "tui/pane/terminal_view.h"
 #include "tui/screen/stop.h"
 #include "tui/screen/text.h"
@@ -17,85 +18,6 @@
 
 enum { AT_ONCE = 300 /* ms */, COUNT_MAX = 999 };
 
-static bool is_heading_selected(Table *table)
-{
-    return table_group_at_cursor(table) && !table_marked_count(table, NULL);
-}
-
-ModelObject *console_current_object(Console *console)
-{
-    const View *view = console_current_view(console);
-    Table *table = console_current_table(console);
-
-    /* The view says what a group's heading stands for. */
-    if (table_has_objects(table) && !is_heading_selected(table))
-        return table_object_at_cursor(table);
-    return view->class->object ? view->class->object(view->self) : NULL;
-}
-
-GPtrArray *console_selected_objects(Console *console)
-{
-    const View *view = console_current_view(console);
-    Table *table = console_current_table(console);
-    if (table_has_objects(table) && !is_heading_selected(table))
-        return table_selected_objects(table);
-
-    if (view->class->list && view->class->list->guest)
-        return list_page_find_marked_guests(view->self);
-    return object_to_array(console_current_object(console));
-}
-
-unsigned console_get_keybinding_context(Console *console)
-{
-    unsigned where = IN_ANY | console_current_view(console)->class->where;
-    const ModelObject *object = console_current_object(console);
-    Table *table = console_current_table(console);
-
-    if (table)
-        where |= IN_TABLE;
-    if (object)
-        where |= 1u << object->kind;
-    else if (table_has_objects(table) && table_group_at_cursor(table) &&
-             table_marked_count(table, NULL))
-        where |= 1u << table_object_kind(table);
-    return where;
-}
-
-const char *console_get_table_setting(const Console *console, ObjectKind kind, const char *what)
-{
-    g_autofree char *key = g_strjoin(".", object_kind_name(kind), what, NULL);
-    return ui_state_get(console->state, key);
-}
-
-static void save_table_setting(Console *console, const Table *table, const char *what,
-                               const char *value)
-{
-    const ViewClass *class = console_current_view(console)->class;
-    if (!table_has_objects(table))
-        return;
-
-    /* Tables embedded in other views have their own columns, which are not saved. */
-    if (!class->top || class->where & IN_DASHBOARD ||
-        (class->where & IN_GUESTS &&
-         ((const TableView *)console_current_view(console)->self)->column_set))
-        return;
-    g_autofree char *key =
-        g_strjoin(".", object_kind_name(table_object_kind(table)), what, NULL);
-    ui_state_set(console->state, key, value);
-}
-
-void console_save_table_sort(Console *console, const Table *table)
-{
-    g_autofree char *sort = table_format_sort_spec(table);
-    save_table_setting(console, table, "sort", sort);
-}
-
-void console_save_table_columns(Console *console, const Table *table, bool own)
-{
-    g_autofree char *columns = own ? table_format_column_names(table) : NULL;
-    save_table_setting(console, table, "columns", columns);
-}
-
 /* Applies the filter after each key. Text that does not parse yet leaves the table as is. */
 static void handle_filter_key(Console *console, Key key)
 {
@@ -103,20 +25,20 @@ static void handle_filter_key(Console *console, Key key)
     g_autoptr(GError) error = NULL;
     bool cancels = key == K_ESC || key == K_CTRL('c');
 
-    console->escaped_filter = cancels;
+    console->priv->escaped_filter = cancels;
     if (table && cancels)
-        (void)table_set_filter(table, console->filter_before, NULL);
+        (void)table_set_filter(table, console->priv->filter_before, NULL);
     if (!table || cancels || key == K_ENTER) {
         console->filtering = false;
-        g_clear_pointer(&console->filter_error, g_free);
+        g_clear_pointer(&console->priv->filter_error, g_free);
     } else if (key == K_UP || key == K_DOWN) {
         table_move_cursor(table, key == K_UP ? TABLE_UP : TABLE_DOWN);
-    } else if (text_input_handle_key(&console->filter, key)) {
-        g_clear_pointer(&console->filter_error, g_free);
-        if (table_set_filter(table, console->filter.text->str, &error))
+    } else if (text_input_handle_key(&console->priv->filter, key)) {
+        g_clear_pointer(&console->priv->filter_error, g_free);
+        if (table_set_filter(table, console->priv->filter.text->str, &error))
             table_select_named_by_filter(table);
         else
-            console->filter_error = g_strdup(error->message);
+            console->priv->filter_error = g_strdup(error->message);
     }
 }
 
@@ -125,11 +47,11 @@ static void handle_filter_key(Console *console, Key key)
 static void clear_table_state_or_go_back(Console *console)
 {
     Table *table = console_current_table(console);
-    console->escaped_filter |= table && *table_get_filter(table);
+    console->priv->escaped_filter |= table && *table_get_filter(table);
     if (table && table_back_out(table))
         return;
 
-    if (!console->escaped_filter || !console_current_view(console)->class->top)
+    if (!console->priv->escaped_filter || !console_current_view(console)->class->top)
         console_go_back(console);
 }
 
@@ -137,7 +59,7 @@ static void on_quit_answer(const char *const *answers, gpointer user)
 {
     Console *console = user;
     if (answers)
-        g_main_loop_quit(console->loop);
+        g_main_loop_quit(console->priv->loop);
 }
 
 static void go_back_or_quit(Console *console)
@@ -148,10 +70,10 @@ static void go_back_or_quit(Console *console)
     }
 
     guint open = 0;
-    PTR_EACH (const Panes, panes, console->panes)
+    PTR_EACH (const Panes, panes, console->priv->panes)
         open += panes_count_running(panes);
     if (console->pending == 0 && open == 0) {
-        g_main_loop_quit(console->loop);
+        g_main_loop_quit(console->priv->loop);
         return;
     }
 
@@ -250,20 +172,6 @@ static void open_view(Console *console, const ViewClass *class)
                                     class->top || !targets->len ? NULL : targets->pdata[0]);
 }
 
-char *console_text_to_copy(const Model *model, const ModelObject *object)
-{
-    static const char *const wanted[] = {"error", "trouble", "addresses", "text", "path"};
-    for (size_t i = 0; i < G_N_ELEMENTS(wanted); i++) {
-        int index = model_find_field_index((ObjectKind)object->kind, wanted[i]);
-        const ModelField *field =
-            index >= 0 ? &model_fields_for_object_kind((ObjectKind)object->kind)[index] : NULL;
-        const char *text = field ? model_field_get_text(model, field, object) : "";
-        if (field && *text)
-            return g_strndup(text, strcspn(text, field->storage == STORE_WORDS ? " /" : ""));
-    }
-    return g_strdup(model_object_display_name(model, object));
-}
-
 /* Copies to the clipboard the dialog's text, else the status line's error, else the selected
  * row's text. */
 static void copy_to_clipboard(Console *console)
@@ -274,8 +182,9 @@ static void copy_to_clipboard(Console *console)
 
     g_autofree char *text =
         top && top->class->text_to_copy ? top->class->text_to_copy(top) : NULL;
-    if (!text && console->message_role != ROLE_TEXT)
-        text = g_strdup(console->message);
+    const ShownMessage message = console_get_shown_message(console);
+    if (!text && message.role != ROLE_TEXT)
+        text = g_strdup(message.text);
     if (!text && !top && view->class->text_to_copy)
         text = view->class->text_to_copy(view->self);
     if (!text && !top && targets->len)
@@ -361,6 +270,16 @@ static void run_targetless_action(Console *console, const Action *action)
     }
 }
 
+void console_run_action(Console *console, const Action *action, GPtrArray *targets)
+{
+    if (action->command == DO_MOVE)
+        console_begin_migration(console, action, targets);
+    else if (action->command != DO_NONE)
+        console_open_action_form(console, action, targets, NULL, false);
+    else if (targets->len)
+        console_run_action_with_params(console, action, targets, NULL);
+}
+
 static void run_on_guests_of_nodes(Console *console, const Action *action,
                                    const GPtrArray *nodes)
 {
@@ -377,7 +296,7 @@ static void run_on_guests_of_nodes(Console *console, const Action *action,
         console_show_refusal(console, action, NULL, "it has none");
 }
 
-void console_dispatch_action(Console *console, const Action *action, GPtrArray *targets)
+void keys_dispatch_action(Console *console, const Action *action, GPtrArray *targets)
 {
     if (list_page_dispatch_action(console, action, targets))
         return;
@@ -399,7 +318,7 @@ static void run_on_selection(Console *console, const Action *action)
     g_autoptr(GPtrArray) targets = action_opens_object(action)
                                        ? object_to_array(console_current_object(console))
                                        : console_selected_objects(console);
-    console_dispatch_action(console, action, targets);
+    keys_dispatch_action(console, action, targets);
 }
 
 /* The wheel and a double click are mapped to keys, so they work wherever those keys do. */
@@ -439,7 +358,7 @@ static bool handle_pasted_key(Console *console, const View *view, Key key)
 {
     if (key == K_PASTE_BEGIN || key == K_PASTE_END) {
         console->pasting = key == K_PASTE_BEGIN;
-        console->pasted_break = false;
+        console->priv->pasted_break = false;
         return true;
     }
     if (!console->pasting)
@@ -449,10 +368,10 @@ static bool handle_pasted_key(Console *console, const View *view, Key key)
     if (top && top->class->takes_lines && key == K_ENTER)
         return false;
     if (top || console->filtering) {
-        bool separates = console->pasted_break && key > K_SPACE;
-        console->pasted_break = key == K_ENTER;
+        bool separates = console->priv->pasted_break && key > K_SPACE;
+        console->priv->pasted_break = key == K_ENTER;
         if (separates)
-            console_handle_key(console, K_SPACE);
+            keys_handle_key(console, K_SPACE);
     }
 
     if (top)
@@ -529,7 +448,7 @@ static bool repeat_motion_key(Console *console, Key key)
 
     console_restore_views(console, count->views, count->view_count);
     while (number-- > 0)
-        console_handle_key(console, key);
+        keys_handle_key(console, key);
     return true;
 }
 
@@ -564,7 +483,7 @@ static bool begin_filter_of_tree(Console *console, Key key)
     return true;
 }
 
-void console_handle_key(Console *console, Key key)
+void keys_handle_key(Console *console, Key key)
 {
     const View *view = console_current_view(console);
     if (panes_have_focus(console)) {
@@ -578,13 +497,13 @@ void console_handle_key(Console *console, Key key)
      * status message is cleared. */
     if (is_copy_control_key(console, key)) {
         copy_to_clipboard(console);
-        console->message_answers_dialog = true;
+        console_show_message_in_dialog(console);
         return;
     }
 
-    g_clear_pointer(&console->message, g_free);
+    console_hide_message(console);
     if (key != K_ESC && key != K_BACKSPACE)
-        console->escaped_filter = false;
+        console->priv->escaped_filter = false;
     if (console_handle_suggested_fix_key(console, key))
         return;
     if (console->pasting && key == K_TAB && (console->overlays->len || console->filtering))

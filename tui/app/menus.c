@@ -3,6 +3,7 @@
 #include "backend/base/each.h"
 #include "backend/base/text.h"
 #include "tui/app/console_private.h"
+#include "tui/app/page/table_view.h"
 #include "tui/app/shared_settings.h"
 #include "tui/model/match.h"
 
@@ -21,6 +22,35 @@ static void open_menu(Console *console, Table *table, PickerSetup *setup)
     setup->user = g_memdup2(&menu, sizeof menu);
     setup->free_user = g_free;
     console_push_overlay(console, picker_new(setup));
+}
+
+static void save_table_setting(Console *console, const Table *table, const char *what,
+                               const char *value)
+{
+    const ViewClass *class = console_current_view(console)->class;
+    if (!table_has_objects(table))
+        return;
+
+    /* Tables embedded in other views have their own columns, which are not saved. */
+    if (!class->top || class->where & IN_DASHBOARD ||
+        (class->where & IN_GUESTS &&
+         ((const TableView *)console_current_view(console)->self)->column_set))
+        return;
+    g_autofree char *key =
+        g_strjoin(".", object_kind_name(table_object_kind(table)), what, NULL);
+    ui_state_set(console->state, key, value);
+}
+
+static void save_table_sort(Console *console, const Table *table)
+{
+    g_autofree char *sort = table_format_sort_spec(table);
+    save_table_setting(console, table, "sort", sort);
+}
+
+void console_save_table_columns(Console *console, const Table *table, bool own)
+{
+    g_autofree char *columns = own ? table_format_column_names(table) : NULL;
+    save_table_setting(console, table, "columns", columns);
 }
 
 static const char *get_label(const TableField *field)
@@ -65,7 +95,7 @@ static bool on_sort_picked(const PickerItem *item, gpointer user)
     /* Choosing the same column again reverses the order; numbers start in descending order. */
     table_set_sort(table, item->id,
                    item->id == sort && sort != USUAL_ORDER ? !descending : is_number);
-    console_save_table_sort(console, table);
+    save_table_sort(console, table);
     return true;
 }
 
@@ -205,8 +235,8 @@ void console_run_table_command(Console *console, Table *table, ActionCommand com
     switch (command) {
     case DO_FILTER:
         console->filtering = true;
-        text_replace_with_copy(&console->filter_before, table_get_filter(table));
-        text_input_set_text(&console->filter, table_get_filter(table));
+        text_replace_with_copy(&console->priv->filter_before, table_get_filter(table));
+        text_input_set_text(&console->priv->filter, table_get_filter(table));
         break;
     case DO_SORT:
         open_sort_menu(console, table);
@@ -214,7 +244,7 @@ void console_run_table_command(Console *console, Table *table, ActionCommand com
     case DO_REVERSE:
         sort = table_get_sort(table, &descending);
         table_set_sort(table, sort, !descending);
-        console_save_table_sort(console, table);
+        save_table_sort(console, table);
         break;
     case DO_COLUMNS:
         open_columns_menu(console, table);

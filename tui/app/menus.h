@@ -9,3 +9,9 @@
 void console_run_table_command(Console *console, Table *table, ActionCommand command);
 /* Returns whether such a command deserves a key hint now. table may be NULL. */
 bool table_command_is_useful(Table *table, ActionCommand command);
+
+void console_open_columns_menu(Console *console);
+
+/* Saves the user's columns for this kind of table. If `own` is false, the saved columns are
+ * dropped, so that the configured ones apply again. */
+void console_save_table_columns(Console *console, const Table *table, bool own);

@@ -10,6 +10,7 @@
 #include "tui/app/page/list_page.h"
 #include "tui/app/page/sections.h"
 #include "tui/app/palette_history.h"
+#include "tui/app/user_commands.h"
 #include "tui/model/catalog.h"
 #include "tui/model/match.h"
 #include "tui/model/parameter.h"

@@ -1,7 +1,7 @@
 /* app/palette_history - what was typed in the palette, kept in the console's state file. */
 #pragma once
 
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 
 /* Returns the lines, the newest first. The caller frees them with g_strfreev(). */
 char **palette_history_load(const State *state);

@@ -4,6 +4,7 @@
 
 #include "backend/base/each.h"
 #include "backend/wire/message.h"
+#include "tui/app/console_private.h"
 #include "tui/app/frame.h"
 #include "tui/model/task_text.h"
 #include "tui/pane/consoles.h"
@@ -114,8 +115,8 @@ static ConsoleGuestRun find_run_of_guest(const ConsoleTarget *target, gpointer u
 
 static Panes *ensure_panes(Console *console)
 {
-    if (console->panes->pdata[console->cluster])
-        return console->panes->pdata[console->cluster];
+    if (console->priv->panes->pdata[console->cluster])
+        return console->priv->panes->pdata[console->cluster];
 
     Panes *panes = g_new0(Panes, 1);
     panes->console = console;
@@ -130,7 +131,7 @@ static Panes *ensure_panes(Console *console)
                          .cluster = cluster_name(panes->cluster)};
     panes->consoles = consoles_new(consoles_get_stream_ops(), panes->opener, &host, panes);
 
-    console->panes->pdata[console->cluster] = panes;
+    console->priv->panes->pdata[console->cluster] = panes;
     return panes;
 }
 
@@ -232,7 +233,7 @@ static const char *get_guest_id(const ModelObject *object)
 
 static int find_tab(const Console *console, const ModelObject *object)
 {
-    const Panes *panes = console->panes->pdata[console->cluster];
+    const Panes *panes = console->priv->panes->pdata[console->cluster];
     if (!panes)
         return -1;
     return consoles_find_guest_tab(panes->consoles, get_node_name(console, object),
@@ -340,6 +341,7 @@ const ViewClass view_pane = {.name = "pane",
                              .title = "Console",
                              .top = true,
                              .whole = true,
+                             .keeps_focus = true,
                              .open = panes_open,
                              .close = panes_close,
                              .draw = panes_draw,

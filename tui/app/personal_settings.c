@@ -3,6 +3,7 @@
  * `gantry` would refuse to start with it, so the console reports where the error is. */
 #include "backend/base/error.h"
 #include "backend/base/io.h"
+#include "tui/app/console_private.h"
 #include "tui/app/setup.h"
 #include "tui/app/shared_settings.h"
 #include "tui/screen/edit.h"
@@ -51,10 +52,10 @@ static void apply_personal_settings(Console *console, ConsoleSetup *setup)
     for (int kind = 0; kind < OBJECT_KIND_COUNT; kind++)
         options.columns[kind] = loaded->columns[kind];
 
-    console->edited_options = options;
-    console->options = &console->edited_options;
-    console_setup_free(console->edited);
-    console->edited = setup;
+    console->priv->edited_options = options;
+    console->options = &console->priv->edited_options;
+    console_setup_free(console->priv->edited);
+    console->priv->edited = setup;
 
     shared_settings_apply_to_console(console);
 }

@@ -33,7 +33,7 @@ static void on_prompt_answered(const char *const *answers, gpointer user)
 {
     const Question *question = user;
     g_hash_table_remove(
-        question->console->prompts,
+        question->console->priv->prompts,
         hash_key_for_node_prompt(question->console, question->cluster, question->node));
     if (pending_prompt_of_node(question->cluster, question->node))
         connection_answer_prompt(cluster_get_node_connection(question->cluster, question->node),
@@ -43,7 +43,7 @@ static void on_prompt_answered(const char *const *answers, gpointer user)
 static gboolean on_redraw_timer(gpointer user)
 {
     Console *console = user;
-    console->waking = 0;
+    console->priv->waking = 0;
     console_queue_urgent_redraw(console);
     return G_SOURCE_REMOVE;
 }
@@ -66,10 +66,11 @@ static void show_prompt(Console *console, Cluster *cluster, guint node, const Pr
 
     Overlay *overlay = form_new(&form);
     console_push_overlay(console, overlay);
-    g_hash_table_insert(console->prompts, hash_key_for_node_prompt(console, cluster, node),
-                        overlay);
-    if (!console->waking)
-        console->waking = g_timeout_add(CONSOLE_FRAME + FORM_PAUSE, on_redraw_timer, console);
+    g_hash_table_insert(console->priv->prompts,
+                        hash_key_for_node_prompt(console, cluster, node), overlay);
+    if (!console->priv->waking)
+        console->priv->waking =
+            g_timeout_add(CONSOLE_FRAME + FORM_PAUSE, on_redraw_timer, console);
 }
 
 /* Returns the first prompt that has not been shown yet, or NULL. */
@@ -80,7 +81,7 @@ static const Prompt *find_pending_prompt(const Console *console, Cluster **clust
         for (*node = 0; *cluster && *node < cluster_member_count(*cluster); ++*node) {
             const Prompt *prompt = pending_prompt_of_node(*cluster, *node);
             if (prompt &&
-                !g_hash_table_contains(console->prompts,
+                !g_hash_table_contains(console->priv->prompts,
                                        hash_key_for_node_prompt(console, *cluster, *node)))
                 return prompt;
         }
@@ -113,7 +114,7 @@ void console_on_prompt(Cluster *cluster, guint node, gpointer user)
 {
     Console *console = user;
     gpointer key = hash_key_for_node_prompt(console, cluster, node);
-    console_remove_overlay(console, g_hash_table_lookup(console->prompts, key));
+    console_remove_overlay(console, g_hash_table_lookup(console->priv->prompts, key));
     console_show_next_prompt(console);
     console_queue_redraw(console);
 }

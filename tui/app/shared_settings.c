@@ -1,5 +1,6 @@
 #include "tui/app/shared_settings.h"
 
+#include "tui/app/console_private.h"
 #include "tui/app/names.h"
 #include "tui/app/setup.h"
 
@@ -7,8 +8,9 @@
 
 static const ConsoleConfig *current_settings(const Console *console)
 {
-    return console->cluster < console->shared->len ? console->shared->pdata[console->cluster]
-                                                   : NULL;
+    return console->cluster < console->priv->shared->len
+               ? console->priv->shared->pdata[console->cluster]
+               : NULL;
 }
 
 static bool apply_key_bindings(Console *console, const ConsoleConfig *config, GError **error)
@@ -66,18 +68,18 @@ const char *shared_columns(const Console *console, ObjectKind kind)
         return NULL;
 
     return console->options->columns[kind] ? console->options->columns[kind]
-                                           : console->shared_columns[kind];
+                                           : console->priv->shared_columns[kind];
 }
 
 /* Applies the columns to open tables too, except those that the user has customized. */
 static void apply_shared_column_settings(Console *console, const ConsoleConfig *config)
 {
     for (int kind = 0; kind < OBJECT_KIND_COUNT; kind++)
-        g_clear_pointer(&console->shared_columns[kind], g_free);
+        g_clear_pointer(&console->priv->shared_columns[kind], g_free);
     for (const ConsoleWords *one = config ? config->columns : NULL; one && one->name; one++) {
         ObjectKind kind;
         if (console_view_object_kind(one->name, &kind))
-            console->shared_columns[kind] = g_strjoinv(" ", one->words);
+            console->priv->shared_columns[kind] = g_strjoinv(" ", one->words);
     }
 
     for (guint i = 0; i < console->view_count; i++) {
@@ -126,12 +128,18 @@ void shared_settings_load(Cluster *cluster, const char *text, gpointer user)
         config = conf_shared_parse("the cluster's settings", text, strlen(text),
                                    console_get_settings_validators(), warnings, &error);
 
-    conf_console_free(console->shared->pdata[index]);
-    console->shared->pdata[index] = config;
+    conf_console_free(console->priv->shared->pdata[index]);
+    console->priv->shared->pdata[index] = config;
     if (index == console->cluster)
         shared_settings_apply_to_console(console);
 
     console_show_warnings(console, warnings);
     if (error)
         warn_invalid_settings(console, cluster, error);
+}
+
+const char *console_get_table_setting(const Console *console, ObjectKind kind, const char *what)
+{
+    g_autofree char *key = g_strjoin(".", object_kind_name(kind), what, NULL);
+    return ui_state_get(console->state, key);
 }

@@ -6,6 +6,7 @@
 #include "backend/base/each.h"
 #include "backend/base/io.h"
 #include "backend/base/subprocess.h"
+#include "tui/app/user_commands.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -156,7 +157,7 @@ static void on_reaped(GPid pid, gint status, gpointer user)
 
 static gpointer output_view_open(Console *console, const InventoryRef *subject)
 {
-    UserCommandRun *run = g_steal_pointer(&console->handed);
+    UserCommandRun *run = g_steal_pointer(&console->priv->handed);
     run->pager = pager_new(true);
     run->output = -1;
     spawn_next_command(run);
@@ -232,7 +233,7 @@ const ConsoleCommand *console_user_command_for_key(Console *console, Key key)
 /* Takes ownership of run. */
 static void open_user_command_view(UserCommandRun *run)
 {
-    run->console->handed = run;
+    run->console->priv->handed = run;
     console_open_view(run->console, &view_own, NULL);
 }
 

@@ -777,6 +777,7 @@ int main(int argc, char **argv)
 {
     setlocale(LC_ALL, "C.UTF-8"); /* widths of characters come from it */
     g_test_init(&argc, &argv, NULL);
+    actions_register();
 
     g_test_add_func("/command/arguments", test_arguments);
     g_test_add_func("/command/numbers", test_numbers);

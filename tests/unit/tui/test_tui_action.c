@@ -399,6 +399,7 @@ int main(int argc, char **argv)
     g_setenv("LC_ALL", "C.UTF-8", TRUE);
     (void)setlocale(LC_ALL, "C.UTF-8");
     g_test_init(&argc, &argv, NULL);
+    actions_register();
     views_register();
 
     g_test_add_func("/tui-action/table", test_table);

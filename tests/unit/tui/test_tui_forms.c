@@ -288,6 +288,7 @@ int main(int argc, char **argv)
 {
     g_test_init(&argc, &argv, NULL);
     g_assert_nonnull(setlocale(LC_ALL, "C.UTF-8"));
+    actions_register();
     views_register();
 
     g_test_add_func("/forms/accepts-what-it-shows", test_accepts_what_it_shows);

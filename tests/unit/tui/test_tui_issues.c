@@ -519,6 +519,7 @@ static void test_firewall_form(void)
 int main(int argc, char **argv)
 {
     g_test_init(&argc, &argv, NULL);
+    actions_register();
     views_register();
 
     g_test_add_func("/tui-issues/one-line", test_one_line_for_a_cause);

@@ -291,6 +291,7 @@ static void test_proxmox_words(void)
 int main(int argc, char **argv)
 {
     g_test_init(&argc, &argv, NULL);
+    actions_register();
     views_register();
 
     g_test_add_func("/tui-list/pages", test_pages);

@@ -4,7 +4,10 @@
 #include "backend/wire/message.h"
 #include "tests/unit/tui/terminal.h"
 #include "tui/app/action/call.h"
+#include "tui/app/action/pending_action.h"
 #include "tui/app/action/results.h"
+#include "tui/app/console_private.h"
+#include "tui/app/user_commands.h"
 #include "tui/view/views.h"
 
 #include <glib-unix.h>
@@ -26,6 +29,7 @@ typedef struct {
     const char *refused; /* calls about these guests fail; may be NULL */
     TestTerminal *terminal;
     ConsoleOptions options;
+    ConsolePrivate priv;
     Console console;
 } Fixture;
 
@@ -183,16 +187,18 @@ static void set_up(Fixture *fixture, gconstpointer data)
     fixture->terminal = test_terminal_new(ROWS, COLUMNS);
     Console *console = &fixture->console;
     *console =
-        (Console){.options = &fixture->options,
+        (Console){.hooks = &console_hooks,
+                  .priv = &fixture->priv,
+                  .options = &fixture->options,
                   .screen = test_terminal_screen(fixture->terminal, NULL, NULL),
                   .clusters = g_ptr_array_new_with_free_func((GDestroyNotify)cluster_free),
                   .views = {{&blank}},
                   .view_count = 1,
-                  .overlays = g_ptr_array_new(),
-                  .prompts = g_hash_table_new(NULL, NULL),
-                  .own_tasks = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL),
-                  .messages = g_ptr_array_new_with_free_func(message_free),
-                  .results = action_result_array_new()};
+                  .overlays = g_ptr_array_new()};
+    fixture->priv.prompts = g_hash_table_new(NULL, NULL);
+    console_init_messages(console);
+    console_init_results(console);
+    console_init_forms(console);
 
     g_autofree char *target = g_strconcat("unix:", fixture->path, NULL);
     g_ptr_array_add(console->clusters,
@@ -206,17 +212,16 @@ static void set_up(Fixture *fixture, gconstpointer data)
 static void tear_down(Fixture *fixture, gconstpointer data)
 {
     Console *console = &fixture->console;
-    g_clear_handle_id(&console->frame, g_source_remove);
+    g_clear_handle_id(&console->priv->frame, g_source_remove);
     g_clear_pointer(&console->screen, screen_close);
     g_source_remove(fixture->reading);
 
     g_ptr_array_unref(console->clusters);
-    console_clear_tasks_and_messages(console);
-    console_discard_draft(console);
+    console_free_results(console);
+    console_free_messages(console);
+    console_free_forms(console);
     g_ptr_array_unref(console->overlays);
-    g_hash_table_unref(console->prompts);
-    g_free(console->message);
-    json_decref(console->remedy);
+    g_hash_table_unref(console->priv->prompts);
 
     test_terminal_free(fixture->terminal);
     (void)close(fixture->socket);
@@ -721,6 +726,7 @@ int main(int argc, char **argv)
     g_setenv("XDG_STATE_HOME", "/nonexistent", TRUE);
     (void)setlocale(LC_ALL, "C.UTF-8");
     g_test_init(&argc, &argv, NULL);
+    actions_register();
     views_register();
 
     g_test_add("/tui-loss/walk", Fixture, NULL, set_up, test_walk, tear_down);

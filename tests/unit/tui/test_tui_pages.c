@@ -403,6 +403,7 @@ int main(int argc, char **argv)
     g_setenv("LC_ALL", "C.UTF-8", TRUE);
     (void)setlocale(LC_ALL, "C.UTF-8");
     g_test_init(&argc, &argv, NULL);
+    actions_register();
 
     g_test_add_func("/tui-pages/wrap", test_wrap);
     g_test_add_func("/tui-pages/addresses-stay-whole", test_addresses_stay_whole);

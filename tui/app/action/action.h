@@ -160,6 +160,12 @@ typedef struct {
 
 #define ACTION_KEYS_MAX 4
 
+/* The rows name the dialogs of some actions, so they are above all code that reads them. Call
+ * actions_register() at start, before any other function here; it hands the rows to
+ * action_table_init(). */
+void actions_register(void);
+void action_table_init(const Action *rows, guint count);
+
 /* Returns the table of all console actions, terminated by a row without a name. */
 const Action *actions(void);
 guint action_count(void);

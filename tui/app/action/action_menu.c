@@ -3,8 +3,10 @@
 #include "tui/app/action/action_menu.h"
 
 #include "backend/wire/message.h"
+#include "tui/app/action/call.h"
 #include "tui/app/action/search.h"
 #include "tui/app/topics.h"
+#include "tui/app/user_commands.h"
 #include "tui/model/match.h"
 
 #include <string.h>
@@ -373,7 +375,7 @@ static bool on_menu_picked(const PickerItem *item, gpointer user)
 
     if (item->refusal && action) {
         console_show_refusal(console, action, NULL, item->refusal);
-        console->message_answers_dialog = true;
+        console_show_message_in_dialog(console);
         return false;
     }
 

@@ -2,7 +2,8 @@
  * actions of app/action/action.h are under "More". */
 #pragma once
 
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
+#include "tui/app/topics.h"
 
 #define ACTION_GROUP_MAX 8
 
@@ -13,3 +14,6 @@ typedef struct {
 
 /* Terminated by a group without a title. */
 const ActionGroup *action_get_menu_groups(void);
+
+void console_open_action_menu(Console *console);
+void console_show_help_topic(Console *console, const Topic *topic);

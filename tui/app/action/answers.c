@@ -2,7 +2,7 @@
 
 #include "backend/wire/message.h"
 #include "backend/wire/params/results.h"
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 #include "tui/app/page/list_page.h"
 #include "tui/app/page/table_dialog.h"
 #include "tui/model/firewall.h"

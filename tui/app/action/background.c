@@ -7,6 +7,7 @@
 #include "backend/wire/message.h"
 #include "backend/wire/remedy.h"
 #include "tui/app/form/network_form.h"
+#include "tui/app/panes.h"
 #include "tui/model/parameter.h"
 #include "tui/prompt/ask.h"
 #include "tui/screen/edit.h"

@@ -9,7 +9,7 @@
 #pragma once
 
 #include "backend/base/danger/consent.h"
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 
 /* Called once. outcome: the command's output since its last question, or ""; NULL if it has
  * moved to a pane. error: WIRE_ERROR_CANCELLED if the user declined. watched: its dialog was

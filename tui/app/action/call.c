@@ -15,14 +15,12 @@
 #include "backend/wire/task_text.h"
 #include "backend/wire/values/accept.h"
 #include "tui/app/action/background.h"
-#include "tui/app/action/call_queue.h"
 #include "tui/app/action/follow_up.h"
 #include "tui/app/action/pending_action.h"
 #include "tui/app/action/results.h"
 #include "tui/app/action/trust.h"
 #include "tui/app/form/accept_box.h"
 #include "tui/app/form/setting_groups.h"
-#include "tui/app/page/list_page.h"
 #include "tui/app/page/sections.h"
 #include "tui/app/work/send.h"
 #include "tui/model/parameter.h"
@@ -34,135 +32,19 @@ enum { HELD_KEYS_MAX = 16384 };
 
 #define KEPT ". Your input is kept in the form"
 
-PendingAction *pending_action_new(Console *console, const Action *action, const ModelNode *node)
-{
-    PendingAction *pending = g_new(PendingAction, 1);
-    *pending = (PendingAction){.console = console,
-                               .action = action,
-                               .cluster = console_current_cluster(console),
-                               .model = console_inventory(console),
-                               .node = g_strdup(node->name),
-                               .only = g_strdup(action->only),
-                               .given = json_object(),
-                               .preset = json_object(),
-                               .offers = json_object(),
-                               .known = json_object(),
-                               .warnings = json_array()};
-
-    if (action->command == DO_RUN && action->needs & RUN_ON_NODE)
-        wire_set_string(pending->given, "node", node->name);
-    else if (action->command != DO_RUN && action->params)
-        (void)json_object_update_new(pending->given, json_loads(action->params, 0, NULL));
-    return pending;
-}
-
-void pending_action_free(gpointer data)
-{
-    PendingAction *pending = data;
-    json_t *objects[] = {pending->given,   pending->preset, pending->facts,   pending->now,
-                         pending->running, pending->offers, pending->known,   pending->typed,
-                         pending->params,  pending->disks,  pending->warnings};
-    char *texts[] = {pending->node,   pending->about,  pending->name,
-                     pending->notice, pending->loss,   pending->only,
-                     pending->lacks,  pending->placed, pending->task};
-
-    for (size_t i = 0; i < G_N_ELEMENTS(objects); i++)
-        json_decref(objects[i]);
-    for (size_t i = 0; i < G_N_ELEMENTS(texts); i++)
-        g_free(texts[i]);
-    g_clear_error(&pending->problem);
-    g_clear_pointer(&pending->held, g_array_unref);
-    g_clear_pointer(&pending->subjects, g_array_unref);
-    g_clear_pointer(&pending->previous, pending_action_free);
-    g_free(pending);
-}
-
-void console_discard_draft(Console *console)
-{
-    g_clear_pointer(&console->draft, pending_action_free);
-}
-
-const ModelNode *pending_action_get_node(const PendingAction *pending)
-{
-    return model_node_by_name(pending->model, pending->node);
-}
-
-/* Returns the node that has the guest chosen in the form, or else `node`. */
-static const ModelNode *node_of_chosen_guest(const PendingAction *pending,
-                                             const ModelNode *node)
-{
-    const Model *model = pending->model;
-    const char *field = g_str_equal(pending->action->method, "backup.thaw") ? "of"
-                        : json_object_get(pending->params, "over")          ? "over"
-                                                                            : "guest";
-    const char *word = wire_get_string(pending->params, field, NULL);
-    if (!word || !node || !node->cluster)
-        return node;
-
-    const ModelNode *found = NULL;
-    PTR_EACH (const ModelObject, guest, model_get_objects_of_kind(model, OBJECT_GUEST)) {
-        const ModelNode *owner =
-            model_guest_matches_id_or_name(guest, word)
-                ? action_node_to_call_for_guest(pending->action, model, guest)
-                : NULL;
-        if (owner && owner->cluster == node->cluster && found != node &&
-            is_owning_node_connected(model, guest))
-            found = owner;
-    }
-    return found ? found : node;
-}
-
-guint pending_action_choose_node(const PendingAction *pending)
-{
-    const ModelNode *node = pending_action_get_node(pending);
-    if (pending->action->needs & RUN_BY_MEMBER)
-        node = action_choose_node_to_query(pending->model,
-                                           pending->action->needs & RUN_ON_NODE ? node : NULL);
-    else
-        node = node_of_chosen_guest(pending, node);
-    return node ? node->base.node : MODEL_NODES_MAX;
-}
-
-void pending_action_send_rpc(PendingAction *pending, const char *method, json_t *params,
-                             RpcReply reply, gpointer user)
-{
-    pending->console->pending++;
-    cluster_call_retry_if_busy(pending->console, pending->cluster,
-                               pending_action_choose_node(pending), method, params,
-                               ASKING_DEADLINE, reply, user);
-}
-
-void pending_action_mark_rpc_done(const PendingAction *pending)
-{
-    pending->console->pending -= pending->console->pending > 0;
-}
+static const PendingSteps steps = {pending_action_submit, confirm_and_send_action,
+                                   pending_action_send, console_begin_action};
 
 /* ---- keys typed before their dialog opens ---- */
 
-void pending_action_start_key_buffering(PendingAction *pending)
-{
-    if (!pending->held)
-        pending->held = g_array_new(FALSE, FALSE, sizeof(Key));
-    pending->console->opening = pending;
-}
-
-GArray *pending_action_steal_typeahead(PendingAction *pending)
-{
-    Console *console = pending->console;
-    if (console->opening != pending)
-        return NULL;
-    console->opening = NULL;
-    return console->screen ? g_steal_pointer(&pending->held) : NULL;
-}
-
 bool console_buffer_key_while_form_opens(Console *console, Key key)
 {
-    PendingAction *pending = console->opening;
+    PendingAction *pending = console_get_opening_form(console);
     if (!pending || console->overlays->len > 0 || key == K_CTRL('z'))
         return false;
 
     if (key == K_ESC || key == K_CTRL('c')) {
-        console->opening = NULL;
+        console_cancel_opening_form(console);
         if (pending->problem)
             console_notify(console, ROLE_ERROR, "Can't %s: %s" KEPT, pending->action->label,
                            pending->problem->message);
@@ -182,19 +64,14 @@ bool console_buffer_key_while_form_opens(Console *console, Key key)
 
 /* ---- the call and its result ---- */
 
-void pending_action_keep_as_draft(PendingAction *pending)
-{
-    console_discard_draft(pending->console);
-    pending->console->draft = pending;
-}
-
 /* A dialog may open only if the user has done nothing since submitting the action: otherwise it
  * would capture keys meant for something else. */
 static bool is_user_waiting(const PendingAction *pending)
 {
     const Console *console = pending->console;
     return console->last_key <= pending->submitted && !console->overlays->len &&
-           !console->opening && pending->cluster == console_current_cluster(console);
+           !console_get_opening_form(console) &&
+           pending->cluster == console_current_cluster(console);
 }
 
 static bool can_reopen_form(const PendingAction *pending)
@@ -252,27 +129,13 @@ static void reopen_form(PendingAction *pending, GError *problem)
         form_show(pending);
 }
 
-/* Ends the wait for a form's task without reopening the form. If the task's failure was held
- * back for the form, shows it now. */
-static void show_deferred_task_error(const PendingAction *pending)
-{
-    Console *console = pending->console;
-    if (!console->screen || !g_str_equal(console->form_task, pending->task))
-        return;
-
-    *console->form_task = '\0';
-    PTR_EACH (const Message, message, console->messages)
-        if (message->role == ROLE_ERROR && g_str_equal(message->task.id, pending->task))
-            console_show_message(console, message);
-}
-
 static void on_task_end(const json_t *task, const GError *error, gpointer user)
 {
     PendingAction *pending = user;
     const bool failed = pending->console->screen && !error &&
                         task_state_of(task) == TASK_FAILED && !task_is_partial(task);
     if (!failed || !can_reopen_form(pending))
-        show_deferred_task_error(pending);
+        console_show_deferred_task_error(pending->console, pending->task);
 
     if (pending->console->screen && error) { /* task may yet succeed: don't reopen the form */
         wire_error_set(
@@ -333,7 +196,7 @@ static void on_action_reply(const json_t *answer, const GError *error, gpointer 
 
     if (task && keeps) {
         text_replace_with_copy(&pending->task, task);
-        g_strlcpy(console->form_task, task, sizeof console->form_task);
+        console_defer_task_error(console, task);
     }
 
     const bool is_partial = g_error_matches(error, WIRE_ERROR, WIRE_ERROR_PARTIAL);
@@ -574,7 +437,7 @@ static bool has_all_required_params(const PendingAction *pending)
 static void begin_action(PendingAction *pending)
 {
     const Action *action = pending->action;
-    PendingAction *draft = pending->console->draft;
+    PendingAction *draft = console_get_draft(pending->console);
     if (is_form_draft_for_action(pending, draft)) {
         pending->typed = g_steal_pointer(&draft->typed);
         pending->problem = g_steal_pointer(&draft->problem);
@@ -693,9 +556,8 @@ static bool on_node_picked(const PickerItem *item, gpointer user)
 
     ModelObject *node =
         (ModelObject *)model_node_at(console_inventory(choice->console), (guint)item->id);
-    g_autoptr(GPtrArray) targets = object_to_array(node);
-    if (!node || !list_page_action_applies_to(choice->action, node) ||
-        !list_page_dispatch_action(choice->console, choice->action, targets))
+    if (!node ||
+        !choice->console->hooks->dispatch_for_node(choice->console, choice->action, node))
         console_begin_action(choice->console, choice->action,
                              &(ActionCall){.node = (guint)item->id});
     return true;
@@ -726,7 +588,7 @@ static bool begin_action_with_auto_placement(Console *console, const Action *act
         get_first_object_if_kind_is(targets, OBJECT_LINK))
         return false;
 
-    const PendingAction *draft = console->draft;
+    const PendingAction *draft = console_get_draft(console);
     const ModelNode *drafted = NULL;
     if (draft && draft->action == action && draft->cluster == console_current_cluster(console))
         drafted = pending_action_get_node(draft);
@@ -737,7 +599,7 @@ static bool begin_action_with_auto_placement(Console *console, const Action *act
     if (show_refusal_if_any(console, action, reason))
         return true;
 
-    PendingAction *pending = pending_action_new(console, action, node);
+    PendingAction *pending = pending_action_new(console, &steps, action, node);
     (void)json_object_update_new(pending->preset, json_deep_copy(preset));
     if (drafted)
         begin_action(pending);
@@ -783,7 +645,7 @@ static PendingAction *prepare_bulk_action(Console *console, const Action *action
 
     const ModelGuest *first = able->pdata[0];
     PendingAction *pending =
-        pending_action_new(console, action, model_node_at(model, first->base.node));
+        pending_action_new(console, &steps, action, model_node_at(model, first->base.node));
     set_action_target(pending, &first->base);
     PTR_EACH (const ModelGuest, guest, able)
         if (guest->kind != first->kind)
@@ -884,7 +746,7 @@ void console_open_action_form(Console *console, const Action *action, const GPtr
     }
 
     PendingAction *pending = several ? prepare_bulk_action(console, action, targets)
-                                     : pending_action_new(console, action, node);
+                                     : pending_action_new(console, &steps, action, node);
     if (object && !several)
         set_action_target(pending, object);
     else if (targets->len == 1)
@@ -922,7 +784,7 @@ void console_begin_action(Console *console, const Action *action, const ActionCa
     if (show_refusal_if_any(console, action, reason) || !node)
         return;
 
-    PendingAction *pending = pending_action_new(console, action, node);
+    PendingAction *pending = pending_action_new(console, &steps, action, node);
     (void)json_object_update(pending->given, given);
     (void)json_object_update(pending->preset, preset);
     pending->now = json_incref(now);

@@ -33,5 +33,13 @@ typedef struct {
 } ActionCall;
 
 void console_begin_action(Console *console, const Action *action, const ActionCall *call);
+/* Shows the action's form and confirmation, and calls it for the targets. preset
+ * (may be NULL) fills fields. at_once: skip the form if no required value is missing. */
+void console_open_action_form(Console *console, const Action *action, const GPtrArray *targets,
+                              const json_t *preset, bool at_once);
+/* Returns why the action is unavailable now; free it with g_free. */
+char *console_action_refusal(Console *console, const Action *action, const GPtrArray *targets);
+/* Buffers a key for a form that is about to open. Returns FALSE if there is no such form. */
+bool console_buffer_key_while_form_opens(Console *console, Key key);
 /* Asks for a node, and starts the action there. */
 void console_choose_node(Console *console, const Action *action);

@@ -6,7 +6,7 @@
  * task, and a duplicate call is not executed twice. */
 #pragma once
 
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 
 enum { QUEUED_CALL_TIMEOUT = 30 };
 

@@ -13,7 +13,7 @@
 
 #include "tui/app/page/view.h"
 
-typedef struct {
+typedef struct CommandLine {
     const Action *action; /* NULL for a listing command, which opens `view` instead */
     const ViewClass *view;
     GPtrArray *targets; /* guests, or one node; valid until the cluster Model changes */

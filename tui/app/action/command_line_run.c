@@ -3,8 +3,10 @@
 
 #include "backend/wire/message.h"
 #include "tui/app/action/call.h"
+#include "tui/app/action/run.h"
 #include "tui/app/action/site.h"
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
+#include "tui/app/migration/migrate.h"
 #include "tui/app/page/sections.h"
 #include "tui/model/parameter.h"
 

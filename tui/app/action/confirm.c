@@ -9,7 +9,6 @@
 #include "backend/wire/task_text.h"
 #include "backend/wire/values/way_back.h"
 #include "tui/app/action/call.h"
-#include "tui/app/action/site.h"
 #include "tui/app/work/plan_dialog.h"
 #include "tui/screen/markup.h"
 
@@ -48,18 +47,18 @@ static void on_confirm_answered(const char *const *answers, gpointer user)
     if (!answers && json_object_size(pending->typed) > 0) {
         form_show(pending);
     } else if (!answers) {
-        pending_action_submit(pending, NULL);
+        pending->steps->submit(pending, NULL);
     } else {
         if (answers[0] && !json_object_get(pending->params, "confirm"))
             wire_set_string(pending->params, "confirm", answers[0]);
-        pending_action_send(pending);
+        pending->steps->send(pending);
     }
 }
 
 static void on_clone_snapshot_chosen(gpointer user)
 {
     const PendingAction *pending = *(PendingAction **)user;
-    console_begin_action(
+    pending->steps->begin(
         pending->console, action_find("guest.clone"),
         &(ActionCall){
             .node = find_node_index(pending),
@@ -82,6 +81,13 @@ static bool is_single_rollback(const PendingAction *pending)
     return pending->action->act == GUEST_ACTION_ROLLBACK && !pending->subjects;
 }
 
+char *confirm_name_both_sites(const PendingAction *pending)
+{
+    return g_strdup_printf("This acts in the cluster %s. The other site is %s.\n",
+                           console_cluster_display_name(pending->console),
+                           wire_get_string(pending->params, "site", ""));
+}
+
 /* plan and note may be NULL. */
 static void show_confirmation(PendingAction *pending, const WorkPlan *plan, const char *note)
 {
@@ -98,7 +104,7 @@ static void show_confirmation(PendingAction *pending, const WorkPlan *plan, cons
                     *button = action_button_label(action);
     g_autofree char *consent = g_ascii_strdown(button, -1);
 
-    g_autofree char *sides = action->of_site ? site_name_both_sides(pending) : NULL;
+    g_autofree char *sides = action->of_site ? confirm_name_both_sites(pending) : NULL;
     g_autoptr(GString) text = g_string_new(sides);
     if (pending->loss && !has_table)
         g_string_append_printf(text, "%s\n", pending->loss);
@@ -132,7 +138,7 @@ static void show_confirmation(PendingAction *pending, const WorkPlan *plan, cons
         form.other.chosen = on_clone_snapshot_chosen;
     }
 
-    g_clear_pointer(&pending->console->message, g_free);
+    console_hide_message(pending->console);
     plan_dialog_show(pending->console, plan, &form,
                      (PlanChoice){&pending->consent, pending->subjects});
 }
@@ -308,7 +314,7 @@ static void on_plan_known(const WorkPlan *plan, gpointer user)
     else if (work_plan_is_notable(plan) || always_asks(pending))
         show_confirmation(pending, plan, NULL);
     else
-        pending_action_send(pending);
+        pending->steps->send(pending);
 }
 
 static GArray *build_work_to_plan(const PendingAction *pending)
@@ -361,6 +367,6 @@ void confirm_and_send_action(PendingAction *pending)
                                        : NULL;
         show_confirmation(pending, NULL, orphans);
     } else {
-        pending_action_send(pending);
+        pending->steps->send(pending);
     }
 }

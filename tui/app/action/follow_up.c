@@ -1,6 +1,7 @@
 #include "tui/app/action/follow_up.h"
 
 #include "backend/wire/message.h"
+#include "tui/app/action/pending_action.h"
 
 typedef struct {
     Console *console;
@@ -18,7 +19,7 @@ static void on_shown_task_end(const json_t *task, const GError *error, gpointer 
 
     if (error || !console->screen || self->cluster != console_current_cluster(console))
         return;
-    if (console->overlays->len || console->opening || console->filtering ||
+    if (console->overlays->len || console_get_opening_form(console) || console->filtering ||
         console_current_view(console)->class->whole)
         return;
 

@@ -1,7 +1,7 @@
 /* action/follow_up - shows an action's task when it has ended: Action.shows_task. */
 #pragma once
 
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 
 /* Call with the successful reply of the action's method. params has all of the form's values,
  * and is copied. */

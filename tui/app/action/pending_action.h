@@ -12,13 +12,25 @@
 #pragma once
 
 #include "backend/base/danger/consent.h"
-#include "tui/app/console_private.h"
+#include "tui/app/action/call.h"
+#include "tui/app/core/core.h"
 #include "tui/widget/method_form.h"
 
 #define ASKING_DEADLINE 30000 /* ms */
 
+/* How a form or a confirmation hands its action back to call.c, which has opened it. These are
+ * pending_action_submit(), confirm_and_send_action(), pending_action_send() and
+ * console_begin_action(). */
+typedef struct {
+    void (*submit)(struct PendingAction *pending, json_t *params);
+    void (*confirm)(struct PendingAction *pending);
+    void (*send)(struct PendingAction *pending);
+    void (*begin)(Console *console, const Action *action, const ActionCall *call);
+} PendingSteps;
+
 typedef struct PendingAction {
     Console *console;
+    const PendingSteps *steps;
     const Action *action;
     Cluster *cluster;
     Model *model;       /* the cluster's inventory */
@@ -49,9 +61,9 @@ typedef struct PendingAction {
     void (*show_plan)(struct PendingAction *pending, const json_t *plan);
 } PendingAction;
 
-/* call.c */
-PendingAction *pending_action_new(Console *console, const Action *action,
-                                  const ModelNode *node);
+/* pending_action.c */
+PendingAction *pending_action_new(Console *console, const PendingSteps *steps,
+                                  const Action *action, const ModelNode *node);
 void pending_action_free(gpointer pending);
 /* Returns the action's node, or NULL if it is gone. */
 const ModelNode *pending_action_get_node(const PendingAction *pending);
@@ -68,18 +80,29 @@ void pending_action_start_key_buffering(PendingAction *pending);
 /* Stops buffering keystrokes and returns them in an array that the caller unrefs; NULL if the
  * user cancelled or the console is exiting. */
 GArray *pending_action_steal_typeahead(PendingAction *pending);
-/* These take ownership of pending. */
-void pending_action_submit(PendingAction *pending,
-                           json_t *params); /* stolen; NULL: the user cancelled */
-void pending_action_send(PendingAction *pending);
+/* Takes ownership of pending. */
 void pending_action_keep_as_draft(PendingAction *pending);
-
-/* form/forms.c */
 /* Wraps pending as user data for a dialog, which may close without an answer. The dialog's
  * callback steals it from the box. */
 PendingAction **pending_action_alloc_pointer(PendingAction *pending);
 void free_boxed_pending_action(gpointer box);
 const WireParameter *pending_action_parameters(const PendingAction *pending);
+
+/* Returns the action that buffers keys while it waits for a node's reply, or NULL. */
+PendingAction *console_get_opening_form(const Console *console);
+void console_cancel_opening_form(Console *console);
+/* Returns the last form that has not succeeded, or NULL. */
+PendingAction *console_get_draft(const Console *console);
+void console_discard_draft(Console *console);
+void console_init_forms(Console *console);
+void console_free_forms(Console *console);
+
+/* call.c: these take ownership of pending. */
+void pending_action_submit(PendingAction *pending,
+                           json_t *params); /* stolen; NULL: the user cancelled */
+void pending_action_send(PendingAction *pending);
+
+/* form/forms.c */
 bool form_has_fields(const PendingAction *pending);
 /* These show the form and take ownership of pending. form_open() first queries the node for
  * choices; form_open_on_auto_chosen_node() also lets the cluster choose that node. */
@@ -116,3 +139,6 @@ void confirm_with_dry_run(PendingAction *pending);
  * pending to `show`. Keys typed meanwhile are dropped. Takes ownership of pending. */
 void confirm_with_own_plan(PendingAction *pending, const char *parameter,
                            void (*show)(PendingAction *pending, const json_t *plan));
+
+/* Returns the first line of a confirmation, which names both clusters; to be g_freed. */
+char *confirm_name_both_sites(const PendingAction *pending);

@@ -1,10 +1,11 @@
 /* The confirmation of one guest's reboot. It names the pending changes, and
  * offers a forced stop and start for a guest that does not respond. */
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 
 #include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
 #include "backend/wire/params/results.h"
+#include "tui/app/action/run.h"
 
 enum { NAMED = 6, DEADLINE = 10000 /* ms */ };
 
@@ -14,6 +15,7 @@ typedef struct {
     InventoryRef guest;
     char *name;
     json_t *params;
+    ActionRunner run;
     bool applies;
     Overlay *dialog;
     ClusterCall *query;
@@ -32,9 +34,8 @@ static void on_confirm_answered(const char *const *answers, gpointer user)
 {
     const Reboot *self = user;
     if (answers)
-        console_run_action_unconfirmed(self->console, self->action,
-                                       inventory_ref_wrap_in_array(&self->guest),
-                                       json_incref(self->params));
+        self->run(self->console, self->action, inventory_ref_wrap_in_array(&self->guest),
+                  json_incref(self->params));
     else
         console_notify(self->console, ROLE_TEXT, "%s: nothing was done", self->action->label);
 }
@@ -42,8 +43,8 @@ static void on_confirm_answered(const char *const *answers, gpointer user)
 static void on_force_confirmed(gpointer user)
 {
     const Reboot *self = user;
-    console_run_action_unconfirmed(self->console, action_find("guest.cycle"),
-                                   inventory_ref_wrap_in_array(&self->guest), NULL);
+    self->run(self->console, action_find("guest.cycle"),
+              inventory_ref_wrap_in_array(&self->guest), NULL);
 }
 
 /* changes: the guest's pending changes, one per line, or "" while they are unknown. */
@@ -83,7 +84,7 @@ static void on_guest_pending_changes_reply(const json_t *result, const GError *e
 }
 
 void reboot_ask_confirmation(Console *console, const Action *action, const ModelGuest *guest,
-                             const json_t *params)
+                             const json_t *params, ActionRunner run)
 {
     const Model *model = console_inventory(console);
     const GuestRebootParams requested = guest_reboot_params(params);
@@ -94,6 +95,7 @@ void reboot_ask_confirmation(Console *console, const Action *action, const Model
                      .action = action,
                      .name = g_strdup(model_object_display_name(model, &guest->base)),
                      .params = json_deep_copy(params),
+                     .run = run,
                      .applies = applies};
     self->guest = inventory_ref_from_object(&guest->base);
 

@@ -2,16 +2,19 @@
 
 #include "backend/wire/message.h"
 #include "backend/wire/remedy.h"
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 #include "tui/app/page/sections.h"
 #include "tui/model/parameter.h"
 
-/* Methods whose result a view or a tab shows, and those whose usual action needs a list's row.
- */
-static const struct {
-    const char *method, *view, *action;
-    const char *unless; /* a parameter whose effect the view cannot show */
-} places[] = {
+/* A remedy opens the action that calls its method. These are the exceptions: methods whose
+ * result a view or a tab shows, and those whose usual action needs a list's row. */
+typedef struct {
+    const char *method;
+    const char *view, *action; /* what opens instead; one of them is set */
+    const char *unless;        /* a parameter whose effect the view cannot show */
+} Place;
+
+static const Place places[] = {
     {"backup.jobs", .view = "backups"},
     {"backup.keys", .view = "backup-keys"},
     {"backup.list", .view = "backup-list"},
@@ -50,29 +53,30 @@ static const struct {
     {"node.services", .action = "tab.services"},
 };
 
-static const ViewClass *find_view(const Remedy *call)
+/* Returns NULL if the call is no exception. */
+static const Place *find_place(const Remedy *call)
 {
     for (size_t i = 0; i < G_N_ELEMENTS(places); i++)
-        if (places[i].view && g_str_equal(places[i].method, call->method) &&
+        if (g_str_equal(places[i].method, call->method) &&
             !json_object_get(call->params, places[i].unless))
-            return view_class_find(places[i].view);
+            return &places[i];
     return NULL;
 }
 
-static const Action *find_action(const char *method)
+/* Of several actions that call the method, returns the one that is named after it, or else the
+ * first that is offered outside a list page. Returns NULL if there is neither. */
+static const Action *find_action_calling(const char *method)
 {
-    for (size_t i = 0; i < G_N_ELEMENTS(places); i++)
-        if (places[i].action && g_str_equal(places[i].method, method))
-            return action_find(places[i].action);
-
-    const Action *namesake = action_find(method);
-    if (namesake && g_strcmp0(namesake->method, method) == 0)
-        return namesake;
-
-    for (const Action *action = actions(); action->name; action++)
-        if (action->where && g_strcmp0(action->method, method) == 0)
+    const Action *first = NULL;
+    for (const Action *action = actions(); action->name; action++) {
+        if (g_strcmp0(action->method, method) != 0)
+            continue;
+        if (g_str_equal(action->name, method))
             return action;
-    return NULL;
+        if (!first && action->where)
+            first = action;
+    }
+    return first;
 }
 
 /* name may be NULL. Standalone nodes may share a name, so the subject's node comes first. */
@@ -169,12 +173,15 @@ CommandLine *remedy_resolve(const Model *model, const json_t *remedy,
         return NULL;
 
     g_autoptr(CommandLine) line = g_new(CommandLine, 1);
-    *line = (CommandLine){
-        .view = find_view(&call), .targets = g_ptr_array_new(), .params = json_object()};
-    if (line->view)
-        return g_steal_pointer(&line);
+    *line = (CommandLine){.targets = g_ptr_array_new(), .params = json_object()};
 
-    line->action = find_action(call.method);
+    const Place *place = find_place(&call);
+    if (place && place->view) {
+        line->view = view_class_find(place->view);
+        return g_steal_pointer(&line);
+    }
+
+    line->action = place ? action_find(place->action) : find_action_calling(call.method);
     if (!line->action)
         return NULL;
     if (!find_targets(line, model, &call, subject))
@@ -216,45 +223,4 @@ CommandLine *remedy_resolve_for_error(const Model *model, const json_t *remedy,
     if (line && line->action && !only_opens_dialog(line->action))
         return NULL;
     return g_steal_pointer(&line);
-}
-
-/* ---- the key ---- */
-
-static CommandLine *resolve_for_selection(Console *console, const json_t *remedy)
-{
-    if (!remedy || !console->view_count)
-        return NULL;
-
-    g_autoptr(GPtrArray) selected = console_selected_objects(console);
-    const ModelObject *subject = selected->len == 1 ? selected->pdata[0] : NULL;
-    return remedy_resolve_for_error(console_inventory(console), remedy, subject);
-}
-
-void console_offer_remedy(Console *console, const json_t *remedy, const InventoryRef *task)
-{
-    wire_json_unref_and_set(&console->remedy, json_deep_copy(remedy));
-    console->remedy_task = task ? *task : (InventoryRef){0};
-
-    g_autoptr(CommandLine) line = resolve_for_selection(console, remedy);
-    if (line)
-        console->remedy_label = line->action ? line->action->label : line->view->title;
-    else
-        console->remedy_label = *console->remedy_task.id ? "its log" : NULL;
-}
-
-bool console_handle_suggested_fix_key(Console *console, Key key)
-{
-    g_autoptr(json_t) remedy = g_steal_pointer(&console->remedy);
-    const bool offered = console->remedy_label != NULL;
-    console->remedy_label = NULL;
-    if (!offered || key != REMEDY_KEY)
-        return false;
-
-    g_autoptr(CommandLine) line = resolve_for_selection(console, remedy);
-    if (line)
-        command_line_run(console, line, false);
-    else if (*console->remedy_task.id)
-        console_open_view(console, view_registry_get()->of_object[OBJECT_TASK],
-                          &console->remedy_task);
-    return true;
 }

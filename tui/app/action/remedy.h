@@ -17,10 +17,3 @@ bool remedy_is_permitted(const Console *console, const json_t *remedy, const Com
  * opens a list, a plan, or the form of an action that neither stops nor deletes. */
 CommandLine *remedy_resolve_for_error(const Model *model, const json_t *remedy,
                                       const ModelObject *subject);
-
-/* Until the next key press, REMEDY_KEY opens an error's remedy (copied), or else the log of
- * `task`. Both may be NULL. */
-#define REMEDY_KEY (K_F1 + 1)
-void console_offer_remedy(Console *console, const json_t *remedy, const InventoryRef *task);
-/* Call on each key press. Returns true if REMEDY_KEY opened the offered remedy or task log. */
-bool console_handle_suggested_fix_key(Console *console, Key key);

@@ -10,7 +10,11 @@
 #include <math.h>
 #include <string.h>
 
-enum { MESSAGES_MAX = 200 };
+struct Results {
+    GPtrArray *running;    /* of Result */
+    GHashTable *own_tasks; /* task ID -> Result, for running tasks that this console started */
+    char form_task[128];   /* task started by the last form, which shows its failure; or "" */
+};
 
 struct Result {
     Console *console;
@@ -32,41 +36,6 @@ struct Result {
     InventoryRef task; /* the first task that failed, otherwise the last one */
     json_t *remedy;    /* that of the first failure, or NULL */
 };
-
-/* ---- messages ---- */
-
-void message_free(gpointer data)
-{
-    Message *message = data;
-    g_free(message->text);
-    json_decref(message->remedy);
-    json_decref(message->outcomes);
-    g_free(message);
-}
-
-void message_show_and_record(Console *console, Role role, char *text, gconstpointer about,
-                             const InventoryRef *task, const json_t *remedy)
-{
-    GPtrArray *all = console->messages;
-    for (guint i = all->len; about && i-- > 0;)
-        if (((const Message *)all->pdata[i])->about == about)
-            g_ptr_array_remove_index(all, i);
-    if (all->len == MESSAGES_MAX)
-        g_ptr_array_remove_index(all, 0);
-
-    Message *message = g_new(Message, 1);
-    *message = (Message){.when = wire_now_unix_seconds(),
-                         .role = role,
-                         .text = text,
-                         .about = about,
-                         .task = task ? *task : (InventoryRef){0},
-                         .remedy = json_deep_copy(remedy)};
-    g_ptr_array_add(all, message);
-
-    console_show_message(console, message);
-}
-
-/* ---- results ---- */
 
 static void action_result_free(gpointer data)
 {
@@ -187,13 +156,14 @@ static void show_action_progress_or_result(Result *result)
     message_show_and_record(console, role, text, result, &result->task, result->remedy);
     /* The form reopens with this error, so put it only in the list of messages. In the status
      * line it would prompt a key press, which keeps the form from reopening. */
-    if (result->failed && result->advice && g_str_equal(console->form_task, result->task.id))
-        g_clear_pointer(&console->message, g_free);
+    if (result->failed && result->advice &&
+        g_str_equal(console->results->form_task, result->task.id))
+        console_hide_message(console);
     if (!ended)
         return;
 
     if (role == ROLE_TEXT && way_back_is_kept(result->method, result->params))
-        text_set_printf(&console->message, "%s. Z undoes it", console->message);
+        console_extend_message(console, ". Z undoes it");
 
     /* Clear the last status message's pointer to this Result, since a later Result may be
      * allocated at the same address. */
@@ -201,7 +171,7 @@ static void show_action_progress_or_result(Result *result)
     last->about = NULL;
     if (result->count > 1)
         last->outcomes = json_incref(result->outcomes);
-    g_ptr_array_remove(console->results, result);
+    g_ptr_array_remove(console->results->running, result);
 }
 
 Result *action_result_new(Console *console, const char *method, const json_t *params,
@@ -216,7 +186,7 @@ Result *action_result_new(Console *console, const char *method, const json_t *pa
                        .outcomes = json_array(),
                        .actions = json_object(),
                        .warnings = g_string_new(NULL)};
-    g_ptr_array_add(console->results, result);
+    g_ptr_array_add(console->results->running, result);
     show_action_progress_or_result(result);
     return result;
 }
@@ -309,12 +279,12 @@ void action_result_follow_action(Result *result, guint node, const char *task, g
 {
     note_started_task(result, node, task);
     wire_set_integer(result->actions, task, count);
-    g_hash_table_insert(result->console->own_tasks, g_strdup(task), result);
+    g_hash_table_insert(result->console->results->own_tasks, g_strdup(task), result);
 }
 
 void action_result_forget_action(Result *result, const char *task)
 {
-    g_hash_table_remove(result->console->own_tasks, task);
+    g_hash_table_remove(result->console->results->own_tasks, task);
 }
 
 static void show_progress_of_action(Result *result, const ModelTask *task)
@@ -342,7 +312,7 @@ static void track_task(Result *result, guint node, const char *task)
     if (object && !isnan(((const ModelTask *)object)->ended))
         record_task_outcome_in_result(result, (const ModelTask *)object);
     else
-        g_hash_table_insert(console->own_tasks, g_strdup(task), result);
+        g_hash_table_insert(console->results->own_tasks, g_strdup(task), result);
 }
 
 /* The first remark of a schedule that was set names its next runs. */
@@ -407,13 +377,13 @@ bool console_owns_other_task(const Console *console, const char *task, const cha
                              const json_t *params)
 {
     gpointer result = NULL;
-    return g_hash_table_lookup_extended(console->own_tasks, task, NULL, &result) &&
+    return g_hash_table_lookup_extended(console->results->own_tasks, task, NULL, &result) &&
            !action_result_is_for_same_call(result, method, params);
 }
 
 void console_finish_action_on_task_end(Console *console, const ModelTask *task)
 {
-    Result *result = g_hash_table_lookup(console->own_tasks, task->base.id);
+    Result *result = g_hash_table_lookup(console->results->own_tasks, task->base.id);
     if (!result)
         return;
     if (json_object_get(result->actions, task->base.id)) {
@@ -423,20 +393,38 @@ void console_finish_action_on_task_end(Console *console, const ModelTask *task)
     if (isnan(task->ended))
         return;
 
-    g_hash_table_remove(console->own_tasks, task->base.id);
+    g_hash_table_remove(console->results->own_tasks, task->base.id);
     record_task_outcome_in_result(result, task);
 }
 
-void console_clear_tasks_and_messages(Console *console)
+void console_defer_task_error(Console *console, const char *task)
 {
-    g_clear_pointer(&console->own_tasks, g_hash_table_unref);
-    g_clear_pointer(&console->results, g_ptr_array_unref);
-    g_clear_pointer(&console->messages, g_ptr_array_unref);
-    g_clear_pointer(&console->latest_task, g_free);
-    g_clear_pointer(&console->latest_guest, g_free);
+    g_strlcpy(console->results->form_task, task, sizeof console->results->form_task);
 }
 
-GPtrArray *action_result_array_new(void)
+void console_show_deferred_task_error(Console *console, const char *task)
 {
-    return g_ptr_array_new_with_free_func(action_result_free);
+    if (!console->screen || !g_str_equal(console->results->form_task, task))
+        return;
+
+    *console->results->form_task = '\0';
+    PTR_EACH (const Message, message, console->messages)
+        if (message->role == ROLE_ERROR && g_str_equal(message->task.id, task))
+            console_show_message(console, message);
+}
+
+void console_init_results(Console *console)
+{
+    console->results = g_new0(struct Results, 1);
+    console->results->running = g_ptr_array_new_with_free_func(action_result_free);
+    console->results->own_tasks = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+}
+
+void console_free_results(Console *console)
+{
+    g_clear_pointer(&console->results->own_tasks, g_hash_table_unref);
+    g_clear_pointer(&console->results->running, g_ptr_array_unref);
+    g_clear_pointer(&console->results, g_free);
+    g_clear_pointer(&console->latest_task, g_free);
+    g_clear_pointer(&console->latest_guest, g_free);
 }

@@ -1,12 +1,12 @@
-/* action/results - summarizes an action's outcome for all its objects in one sentence, and
- * keeps the message history. The wording comes from backend/wire/task_text.h.
+/* action/results - summarizes an action's outcome for all its objects in one sentence.
+ * The wording comes from backend/wire/task_text.h.
  *
  * An action creates one Result. Each of its objects completes once, with the agent's reply
  * (action_result_record_reply()) or without (action_result_record_ok_or_skip()). After the last
  * one, the Result frees itself. */
 #pragma once
 
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 
 typedef struct Result Result;
 
@@ -40,23 +40,10 @@ bool console_owns_other_task(const Console *console, const char *task, const cha
                              const json_t *params);
 /* Completes the result that waits for this task, if it has ended. Call on every task change. */
 void console_finish_action_on_task_end(Console *console, const ModelTask *task);
-/* Creates the list of running actions, console->results. */
-GPtrArray *action_result_array_new(void);
-void console_clear_tasks_and_messages(Console *console);
+/* Keeps the failure of a form's task out of the status line, since the form reopens with it. */
+void console_defer_task_error(Console *console, const char *task);
+/* Call if the form does not reopen. If the task's failure was held back, shows it now. */
+void console_show_deferred_task_error(Console *console, const char *task);
 
-/* A message that was shown; the newest is the last of console->messages. */
-typedef struct Message {
-    gint64 when; /* seconds since 1970 */
-    Role role;
-    char *text;
-    gconstpointer about; /* a later message with the same `about` replaces this one; or NULL */
-    InventoryRef task;   /* the task whose log has details; empty id if none */
-    json_t *remedy;      /* that of the error in the text, or NULL */
-    json_t *outcomes;    /* of a bulk action (outcomes.h), or NULL */
-} Message;
-
-void message_free(gpointer message);
-/* Shows a message and adds it to the history. Takes ownership of text; task and remedy are
- * copied, and may be NULL. */
-void message_show_and_record(Console *console, Role role, char *text, gconstpointer about,
-                             const InventoryRef *task, const json_t *remedy);
+void console_init_results(Console *console);
+void console_free_results(Console *console);

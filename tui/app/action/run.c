@@ -1,7 +1,7 @@
 /* An action without a form: lists the refused and the affected objects, and asks for
  * confirmation if it is dangerous or has several targets. */
 #include "backend/wire/task.h"
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 
 #include "backend/base/error.h"
 #include "backend/wire/message.h"
@@ -11,6 +11,7 @@
 #include "backend/wire/values/way_back.h"
 #include "tui/app/action/command_line.h"
 #include "tui/app/action/outcomes.h"
+#include "tui/app/action/run.h"
 #include "tui/app/work/plan_dialog.h"
 #include "tui/app/work/send.h"
 #include "tui/widget/method_form.h"
@@ -58,32 +59,6 @@ static ActionRequest *action_request_new(Console *console, const Action *action,
     request->subjects = subjects;
     request->refusals = json_array();
     return request;
-}
-
-void console_show_error(Console *console, const char *title, const char *text)
-{
-    g_autofree char *reworded =
-        command_line_reword_for_palette(console_inventory(console), text);
-    console_push_overlay(console, form_new(&(FormSetup){.title = title, .text = reworded}));
-}
-
-void console_show_refusal(Console *console, const Action *action, const char *name,
-                          const char *reason)
-{
-    g_autoptr(json_t) params = action->command == DO_NONE && action->params
-                                   ? json_loads(action->params, 0, NULL)
-                                   : NULL;
-    g_autofree char *title =
-        name && action->method && action->where & ON_GUEST
-            ? task_text_format_title(&(TaskTextFacts){action->method, name, params})
-            : NULL;
-    g_autofree char *wanted =
-        title ? task_text_lowercase_first(title) : g_strdup(action->label);
-    if (action_opens_object(action))
-        console_notify(console, ROLE_WARNING, "No %s%s%s: %s", action->label,
-                       name ? " of " : "", name ? name : "", reason);
-    else
-        console_notify(console, ROLE_WARNING, "Can't %s: %s", wanted, reason);
 }
 
 static GArray *build_work(const ActionRequest *request)
@@ -407,16 +382,6 @@ static guint count_filtered_out_action_targets(const ActionRequest *request)
     return hidden;
 }
 
-void console_run_action(Console *console, const Action *action, GPtrArray *targets)
-{
-    if (action->command == DO_MOVE)
-        console_begin_migration(console, action, targets);
-    else if (action->command != DO_NONE)
-        console_open_action_form(console, action, targets, NULL, false);
-    else if (targets->len)
-        console_run_action_with_params(console, action, targets, NULL);
-}
-
 void console_run_action_with_params(Console *console, const Action *action,
                                     const GPtrArray *targets, const json_t *params)
 {
@@ -449,7 +414,8 @@ void console_run_action_with_params(Console *console, const Action *action,
     }
 
     if (targets->len == 1 && action->act == GUEST_ACTION_REBOOT) {
-        reboot_ask_confirmation(console, action, targets->pdata[0], params);
+        reboot_ask_confirmation(console, action, targets->pdata[0], params,
+                                console_run_action_unconfirmed);
         return;
     }
     /* A harmless action on a single object runs at once; anything else needs confirmation. */

@@ -38,26 +38,7 @@ void site_begin_action(Console *console, const Action *action, const json_t *par
                                        .preset = preset});
 }
 
-char *site_name_both_sides(const PendingAction *pending)
-{
-    return g_strdup_printf("This acts in the cluster %s. The other site is %s.\n",
-                           console_cluster_display_name(pending->console),
-                           get_site(pending->params));
-}
-
 /* ---- forms ---- */
-
-void site_load_names(PendingAction *pending, const WireParameter *row, const json_t *result)
-{
-    WIRE_EACH (site_item, site, cluster_sites_result(result).sites)
-        parameter_add_choice(pending->offers, row->name, site.name);
-}
-
-void site_load_settings(PendingAction *pending, const WireParameter *row, const json_t *result)
-{
-    wire_json_unref_and_set(&pending->now,
-                            json_deep_copy(cluster_site_show_result(result).settings));
-}
 
 void site_compose_drill_schedule(json_t *params)
 {
@@ -160,7 +141,7 @@ static void show_plan(PendingAction *pending, const json_t *plan)
     const bool force = cluster_site_recover_params(pending->params).force;
     const guint count = site_count_recoverable(guests, force);
 
-    g_autofree char *sides = site_name_both_sides(pending);
+    g_autofree char *sides = confirm_name_both_sites(pending);
     g_autofree char *title = g_strdup_printf("Recover the guests of %s in %s?", site, cluster);
     g_autofree char *risk = site_describe_recovery_risk(site, plan);
     g_autofree char *question = g_strdup_printf("%s Type %s to recover %u guest%s in %s.", risk,
@@ -181,7 +162,7 @@ static void show_plan(PendingAction *pending, const json_t *plan)
         form.count = 1;
     }
 
-    g_clear_pointer(&pending->console->message, g_free);
+    console_hide_message(pending->console);
     g_auto(WorkPlan) own = work_plan_from_own(pending->action, pending->params, plan);
     plan_dialog_show(pending->console, &own, &form, (PlanChoice){&pending->consent});
 }

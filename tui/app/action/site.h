@@ -6,19 +6,11 @@
 
 /* Begins an action of the site pages. params has the site's name, and may preset fields. */
 void site_begin_action(struct Console *console, const Action *action, const json_t *params);
-/* Returns the first line of a confirmation, which names both clusters; to be g_freed. */
-char *site_name_both_sides(const struct PendingAction *pending);
 
 /* For the members of Action. */
 void site_compose_drill_schedule(json_t *params);
 void site_confirm_recovery(struct PendingAction *pending);
 void site_show_results(struct Console *console, const json_t *params, const json_t *task);
-
-/* For the forms: these take the replies of cluster.sites and cluster.site_show. */
-void site_load_names(struct PendingAction *pending, const WireParameter *row,
-                     const json_t *result);
-void site_load_settings(struct PendingAction *pending, const WireParameter *row,
-                        const json_t *result);
 
 /* Sets the member `text` of a row to its member `seconds` as a duration, if it has that. */
 void site_set_duration(json_t *row, const char *text, const char *seconds);

@@ -26,7 +26,7 @@ static void on_answer(const char *const *answers, gpointer user)
     const char *fingerprint = find_offered_fingerprint(pending);
     wire_set_string(pending->typed, "fingerprint", fingerprint);
     wire_set_string(pending->params, "fingerprint", fingerprint);
-    confirm_and_send_action(pending);
+    pending->steps->confirm(pending);
 }
 
 bool action_offer_trust(PendingAction *pending)

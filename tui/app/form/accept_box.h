@@ -3,7 +3,7 @@
 #pragma once
 
 #include "backend/base/danger/consent.h"
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 
 typedef struct {
     const Action *action;

@@ -5,6 +5,7 @@
 #include "backend/wire/message.h"
 #include "tui/app/action/answers.h"
 #include "tui/app/action/pending_action.h"
+#include "tui/app/panes.h"
 
 static GPtrArray *resolve_guests(const PendingAction *pending)
 {

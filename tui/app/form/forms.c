@@ -13,23 +13,6 @@
 
 #include <string.h>
 
-PendingAction **pending_action_alloc_pointer(PendingAction *pending)
-{
-    return g_memdup2(&pending, sizeof pending);
-}
-
-void free_boxed_pending_action(gpointer box)
-{
-    g_clear_pointer((PendingAction **)box, pending_action_free);
-    g_free(box);
-}
-
-const WireParameter *pending_action_parameters(const PendingAction *pending)
-{
-    const Action *action = pending->action;
-    return action->form ? action->form : wire_method_find(action->method)->parameters;
-}
-
 bool form_has_fields(const PendingAction *pending)
 {
     return method_form_has_fields(
@@ -47,7 +30,7 @@ static void on_form_closed(json_t *params, json_t *typed, gpointer user)
     if (params && pending->now && pending->facts && !json_object_size(typed) &&
         !json_object_size(pending->preset))
         g_clear_pointer(&params, json_decref);
-    pending_action_submit(pending, params);
+    pending->steps->submit(pending, params);
 }
 
 /* ---- choices that depend on other fields ---- */
@@ -122,7 +105,8 @@ static void reopen_form_on_next_node(json_t *typed, gpointer user)
         return;
     }
 
-    PendingAction *pending = pending_action_new(previous->console, previous->action, node);
+    PendingAction *pending =
+        pending_action_new(previous->console, previous->steps, previous->action, node);
     pending->typed = json_incref(typed);
     (void)json_object_update(pending->preset, previous->preset);
     (void)json_object_update(pending->given, previous->given);
@@ -239,7 +223,7 @@ void form_show(PendingAction *pending)
     form_apply_layout(pending, &setup);
 
     Overlay *form = method_form_new(&setup);
-    g_clear_pointer(&pending->console->message, g_free);
+    console_hide_message(pending->console);
     if (pending->problem)
         console_offer_remedy(pending->console, wire_error_get_remedy(pending->problem), NULL);
     console_push_overlay(pending->console, form);
@@ -260,7 +244,8 @@ static bool form_offers_stored_image(const PendingAction *pending)
  * switched to another node, or back to the one that automatic placement chose. */
 static bool try_other_node_if_no_images(PendingAction *pending)
 {
-    if (!pending->placed || !pending->console->screen || pending->console->opening != pending)
+    if (!pending->placed || !pending->console->screen ||
+        console_get_opening_form(pending->console) != pending)
         return false;
 
     bool elsewhere = strcmp(pending->node, pending->placed) != 0;
@@ -323,7 +308,7 @@ static void on_placement_reply(const json_t *result, const GError *error, gpoint
     Console *console = pending->console;
     const PlacementAnswer placed = placement_answer(result);
     pending_action_mark_rpc_done(pending);
-    if (!console->screen || console->opening != pending) {
+    if (!console->screen || console_get_opening_form(console) != pending) {
         pending_action_free(pending);
         return;
     }

@@ -6,7 +6,6 @@
 #include "backend/wire/params/results.h"
 #include "backend/wire/storage_kinds.h"
 #include "backend/wire/values/image_name.h"
-#include "tui/app/action/site.h"
 #include "tui/app/form/cluster_forms.h"
 #include "tui/app/form/network_form.h"
 #include "tui/model/firewall.h"
@@ -699,6 +698,20 @@ static void load_job_storage(PendingAction *pending, const WireParameter *row,
     form_choices_add_default(pending, row->name, is_certain ? storage : "a job's storage");
 }
 
+static void load_site_names(PendingAction *pending, const WireParameter *row,
+                            const json_t *result)
+{
+    WIRE_EACH (site_item, site, cluster_sites_result(result).sites)
+        parameter_add_choice(pending->offers, row->name, site.name);
+}
+
+static void load_site_settings(PendingAction *pending, const WireParameter *row,
+                               const json_t *result)
+{
+    wire_json_unref_and_set(&pending->now,
+                            json_deep_copy(cluster_site_show_result(result).settings));
+}
+
 /* Describes the agent query that supplies a form field's choices. It is selected by the kind of
  * object that the field's parameter refers to. */
 typedef struct {
@@ -743,9 +756,9 @@ static const ChoiceSource sources[] = {
     {0, "firewall.list", NULL, load_security_groups,
      "there is none yet; type ':add a security group'", .parameter = "group",
      .forms = "firewall.add"},
-    {0, "cluster.sites", NULL, site_load_names, "this cluster has no second site",
+    {0, "cluster.sites", NULL, load_site_names, "this cluster has no second site",
      .parameter = "site", .forms = "guest.handover"},
-    {0, "cluster.site_show", NULL, site_load_settings, NO_SETTINGS, true, .parameter = "site",
+    {0, "cluster.site_show", NULL, load_site_settings, NO_SETTINGS, true, .parameter = "site",
      .forms = "cluster.site_set"},
     {0, "firewall.macros", NULL, load_firewall_macros, .parameter = "macro",
      .forms = "firewall.add firewall.set"},
@@ -834,7 +847,7 @@ void form_choices_fetch_from_node(PendingAction *pending, void (*ready)(PendingA
         json_t *params = json_object();
         if (sources[i].guest)
             json_object_set(params, sources[i].guest, json_object_get(pending->given, "guest"));
-        if (sources[i].take == site_load_settings)
+        if (sources[i].take == load_site_settings)
             json_object_set(params, "site", json_object_get(pending->given, "site"));
         pending->waiting++;
         pending_action_send_rpc(pending, sources[i].method, params, on_field_choices_reply,

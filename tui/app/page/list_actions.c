@@ -14,25 +14,6 @@ static bool is_page_action_defined(const ListAction *entry)
     return entry && (entry->action || entry->run || entry->opens);
 }
 
-static bool condition_holds(const char *condition, const json_t *row)
-{
-    g_auto(GStrv) halves = g_strsplit(condition + (*condition == '!'), "=", 2);
-    const json_t *value = json_object_get(row, halves[0]);
-    g_autofree char *word = page_format_value(row, halves[0]);
-    g_auto(GStrv) choices = g_strsplit(halves[1] ? halves[1] : "", "|", -1);
-    bool is_so = halves[1] ? word && g_strv_contains((const char *const *)choices, word)
-                           : (word && !json_is_false(value)) || json_array_size(value) > 0;
-    return is_so != (*condition == '!');
-}
-
-bool list_action_applies_to_row(const ListAction *entry, const json_t *row)
-{
-    SPLIT_EACH (condition, entry->when, " ")
-        if (!condition_holds(condition, row))
-            return false;
-    return row || !(entry->given || entry->when);
-}
-
 /* Returns key if it is bound to the list action, else 0. If key is 0, returns the first
  * binding. */
 static Key find_hotkey_of_list_action(const ListAction *entry, Key key)
@@ -45,24 +26,6 @@ static Key find_hotkey_of_list_action(const ListAction *entry, Key key)
 }
 
 /* ---- the call ---- */
-
-json_t *list_action_build_params(const ListPage *page, const ListAction *entry,
-                                 const Action *action, const json_t *row)
-{
-    json_t *given = json_object();
-    const WireMethod *method = action->method ? wire_method_find(action->method) : NULL;
-    if (*page->subject.id && page->subject.kind == OBJECT_GUEST && method &&
-        wire_parameter_find(method, "guest"))
-        wire_set_string(given, "guest", page->subject.id);
-
-    SPLIT_EACH (pair, entry->given, " ") {
-        g_auto(GStrv) halves = g_strsplit(pair, "=", 2);
-        json_t *value = json_object_get(row, halves[1] ? halves[1] : halves[0]);
-        if (value && !json_is_null(value))
-            json_object_set(given, halves[0], value);
-    }
-    return given;
-}
 
 /* Starts a list action on a row. Takes ownership of `now`, the current values for its form. */
 static void begin_row_action(ListPage *page, const ListAction *entry, const json_t *row,
@@ -413,6 +376,15 @@ bool list_page_dispatch_action(Console *console, const Action *action, const GPt
     console_notify(console, ROLE_TEXT, "To %s, select its row and press %s.", action->label,
                    key_format_keystroke_name(key ? key : 'a', name, sizeof name));
     return true;
+}
+
+bool list_page_dispatch_for_node(Console *console, const Action *action, ModelObject *node)
+{
+    if (!list_page_action_applies_to(action, node))
+        return false;
+
+    g_autoptr(GPtrArray) targets = object_to_array(node);
+    return list_page_dispatch_action(console, action, targets);
 }
 
 /* ---- the menu ---- */

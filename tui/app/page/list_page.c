@@ -63,11 +63,6 @@ void list_page_close(gpointer data)
     g_free(page);
 }
 
-void list_page_set_filter(ListPage *page, const char *text)
-{
-    (void)table_set_filter(page->table, text, NULL);
-}
-
 /* ---- as a view ---- */
 
 bool list_page_handle_key(gpointer data, Key key)
@@ -96,12 +91,6 @@ void list_page_fill_heading(gpointer data, ViewHeading *out)
         g_strlcpy(out->foot, "updating", sizeof out->foot);
 }
 
-Table *list_page_get_table(gpointer data)
-{
-    const ListPage *page = data;
-    return page->table;
-}
-
 ModelObject *list_page_current_object(gpointer data)
 {
     ListPage *page = data;
@@ -111,28 +100,6 @@ ModelObject *list_page_current_object(gpointer data)
     ModelGuest *guest =
         list_page_find_guest(page, list_rows_get_at_cursor(page), page->setup->guest);
     return guest ? &guest->base : NULL;
-}
-
-ModelGuest *list_page_find_guest(const ListPage *page, const json_t *row, const char *member)
-{
-    return model_find_guest_near(console_inventory(page->console),
-                                 list_page_get_node_for_row(page, row),
-                                 wire_get_string(row, member, NULL));
-}
-
-GPtrArray *list_page_find_marked_guests(ListPage *page)
-{
-    GPtrArray *guests = g_ptr_array_new();
-    if (!page->setup->guest)
-        return guests;
-
-    g_autoptr(json_t) rows = table_selected_records(page->table);
-    JSON_EACH (row, rows) {
-        ModelGuest *guest = list_page_find_guest(page, row, page->setup->guest);
-        if (guest && !g_ptr_array_find(guests, guest, NULL))
-            g_ptr_array_add(guests, guest);
-    }
-    return guests;
 }
 
 char *list_page_get_text_to_copy(gpointer data)
@@ -148,15 +115,6 @@ char *list_page_get_text_to_copy(gpointer data)
     return row ? list_row_format_name(page, row) : NULL;
 }
 
-void list_open_and_select_object(Console *console, const ModelObject *object)
-{
-    console_open_view(
-        console, view_class_find(object->kind == OBJECT_STORAGE ? "storage" : "links"), NULL);
-    Table *table = list_page_get_table(console_current_view(console)->self);
-    if (table && table_set_filter(table, "", NULL))
-        (void)table_select(table, object);
-}
-
 Console *list_page_get_console(const ListPage *page)
 {
     return page->console;
@@ -165,17 +123,6 @@ Console *list_page_get_console(const ListPage *page)
 const InventoryRef *list_page_get_inventory_ref(const ListPage *page)
 {
     return &page->subject;
-}
-
-guint list_page_get_node_for_row(const ListPage *page, const json_t *row)
-{
-    const ModelObject *subject =
-        *page->subject.id
-            ? inventory_ref_resolve(&page->subject, console_inventory(page->console))
-            : NULL;
-    if (subject && page->setup->sources && page->setup->sources->any_member)
-        return model_choose_node_to_query(console_inventory(page->console), subject->node);
-    return subject ? subject->node : (guint)wire_get_integer(row, LIST_NODE, CALL_ANY_NODE);
 }
 
 const json_t *list_page_get_unfiltered_rows(const ListPage *page)

@@ -139,6 +139,9 @@ bool list_page_dispatch_action(Console *console, const Action *action,
  * node. */
 bool list_page_action_applies_to(const Action *action, const ModelObject *object);
 
+/* Runs the action for a node that the user has picked, if it is one of a page. */
+bool list_page_dispatch_for_node(Console *console, const Action *action, ModelObject *node);
+
 /* Defines the view of a ListSetup, followed by further ViewClass members. */
 #define LIST_VIEW(view, setup, ...)                                                            \
     static gpointer open_##view(Console *console, const InventoryRef *subject)                 \
@@ -185,7 +188,5 @@ const json_t *list_page_get_query_params(const ListPage *page); /* NULL if none 
 /* Shows only the rows that contain every word of `text`. */
 void list_page_set_filter(ListPage *page, const char *text);
 
-/* Opens the list of storages or links, and selects the object there. */
-void list_open_and_select_object(Console *console, const ModelObject *object);
 /* Shows formatted text in a read-only dialog. */
 void list_show_text_dialog(Console *console, const char *title, const Page *text);

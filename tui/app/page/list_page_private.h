@@ -2,7 +2,7 @@
  * list_actions.c and list_bulk.c (actions), list_draw.c (drawing) and list_page.c (keys). */
 #pragma once
 
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 #include "tui/app/page/list_page.h"
 #include "tui/app/page/table_view.h"
 #include "tui/app/summary/guest_details.h"
@@ -49,6 +49,9 @@ bool list_page_has_load_error(const ListPage *page);
 /* Adds an error line for each polled method (ListSource) that has failed. */
 void list_rows_render_query_errors(const ListPage *page, Page *out);
 char *list_row_format_name(const ListPage *page, const json_t *row);
+bool list_action_applies_to_row(const ListAction *entry, const json_t *row);
+json_t *list_action_build_params(const ListPage *page, const ListAction *entry,
+                                 const Action *action, const json_t *row);
 
 /* list_draw.c: the whole detail of the selected row, in a dialog. */
 void list_show_row_detail(ListPage *page);
@@ -56,9 +59,6 @@ void list_show_row_detail(ListPage *page);
 /* list_actions.c */
 bool list_actions_handle_key(ListPage *page, Key key);
 bool list_actions_take_marks(const ListSetup *setup);
-bool list_action_applies_to_row(const ListAction *entry, const json_t *row);
-json_t *list_action_build_params(const ListPage *page, const ListAction *entry,
-                                 const Action *action, const json_t *row);
 
 /* list_bulk.c */
 bool list_action_takes_marks(const ListAction *entry);

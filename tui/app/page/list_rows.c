@@ -390,3 +390,86 @@ void list_rows_release(ListPage *page)
     json_decref(page->table_row);
     json_decref(page->params);
 }
+
+/* ---- what a row stands for ---- */
+
+void list_page_set_filter(ListPage *page, const char *text)
+{
+    (void)table_set_filter(page->table, text, NULL);
+}
+
+Table *list_page_get_table(gpointer data)
+{
+    const ListPage *page = data;
+    return page->table;
+}
+
+guint list_page_get_node_for_row(const ListPage *page, const json_t *row)
+{
+    const ModelObject *subject =
+        *page->subject.id
+            ? inventory_ref_resolve(&page->subject, console_inventory(page->console))
+            : NULL;
+    if (subject && page->setup->sources && page->setup->sources->any_member)
+        return model_choose_node_to_query(console_inventory(page->console), subject->node);
+    return subject ? subject->node : (guint)wire_get_integer(row, LIST_NODE, CALL_ANY_NODE);
+}
+
+ModelGuest *list_page_find_guest(const ListPage *page, const json_t *row, const char *member)
+{
+    return model_find_guest_near(console_inventory(page->console),
+                                 list_page_get_node_for_row(page, row),
+                                 wire_get_string(row, member, NULL));
+}
+
+GPtrArray *list_page_find_marked_guests(ListPage *page)
+{
+    GPtrArray *guests = g_ptr_array_new();
+    if (!page->setup->guest)
+        return guests;
+
+    g_autoptr(json_t) rows = table_selected_records(page->table);
+    JSON_EACH (row, rows) {
+        ModelGuest *guest = list_page_find_guest(page, row, page->setup->guest);
+        if (guest && !g_ptr_array_find(guests, guest, NULL))
+            g_ptr_array_add(guests, guest);
+    }
+    return guests;
+}
+
+static bool condition_holds(const char *condition, const json_t *row)
+{
+    g_auto(GStrv) halves = g_strsplit(condition + (*condition == '!'), "=", 2);
+    const json_t *value = json_object_get(row, halves[0]);
+    g_autofree char *word = page_format_value(row, halves[0]);
+    g_auto(GStrv) choices = g_strsplit(halves[1] ? halves[1] : "", "|", -1);
+    bool is_so = halves[1] ? word && g_strv_contains((const char *const *)choices, word)
+                           : (word && !json_is_false(value)) || json_array_size(value) > 0;
+    return is_so != (*condition == '!');
+}
+
+bool list_action_applies_to_row(const ListAction *entry, const json_t *row)
+{
+    SPLIT_EACH (condition, entry->when, " ")
+        if (!condition_holds(condition, row))
+            return false;
+    return row || !(entry->given || entry->when);
+}
+
+json_t *list_action_build_params(const ListPage *page, const ListAction *entry,
+                                 const Action *action, const json_t *row)
+{
+    json_t *given = json_object();
+    const WireMethod *method = action->method ? wire_method_find(action->method) : NULL;
+    if (*page->subject.id && page->subject.kind == OBJECT_GUEST && method &&
+        wire_parameter_find(method, "guest"))
+        wire_set_string(given, "guest", page->subject.id);
+
+    SPLIT_EACH (pair, entry->given, " ") {
+        g_auto(GStrv) halves = g_strsplit(pair, "=", 2);
+        json_t *value = json_object_get(row, halves[1] ? halves[1] : halves[0]);
+        if (value && !json_is_null(value))
+            json_object_set(given, halves[0], value);
+    }
+    return given;
+}

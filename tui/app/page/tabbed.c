@@ -1,6 +1,6 @@
 #include "tui/app/page/tabbed.h"
 
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 #include "tui/app/panes.h"
 #include "tui/model/recovery/sites.h"
 #include "tui/model/units.h"

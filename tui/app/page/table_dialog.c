@@ -1,7 +1,7 @@
 #include "tui/app/page/table_dialog.h"
 
 #include "backend/wire/message.h"
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 #include "tui/app/menus.h"
 #include "tui/screen/text.h"
 #include "tui/widget/dialog.h"

@@ -1,7 +1,7 @@
 /* page/table_view - shared by the views that consist of one table. */
 #pragma once
 
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 
 typedef struct {
     Console *console;

@@ -1,9 +1,6 @@
 #include "tui/app/page/view.h"
 
 #include "backend/base/each.h"
-#include "tui/app/console_private.h"
-#include "tui/app/page/list_page.h"
-#include "tui/model/parameter.h"
 #include "tui/model/task_text.h"
 
 static guint guest_identity_hash(const ModelObject *object)
@@ -101,34 +98,4 @@ GPtrArray *object_to_array(ModelObject *object)
     if (object)
         g_ptr_array_add(objects, object);
     return objects;
-}
-
-static bool may_ask(const Console *console, const ModelNode *node, const char *name)
-{
-    const WireMethod *method = wire_method_find(name);
-    g_autofree char *refusal = action_refusal_for_missing_role(node, method);
-    if (refusal)
-        return false;
-
-    const Connection *connection =
-        cluster_get_node_connection(console_current_cluster(console), node->base.node);
-    const RpcPeer *peer = connection ? connection_peer(connection) : NULL;
-    if (!peer || !peer->read_methods || method->role > WIRE_ROLE_VIEWER)
-        return true;
-    return parameter_name_in_list(method->name, peer->read_methods);
-}
-
-bool view_is_permitted(const ViewClass *view, const Console *console)
-{
-    const ModelNode *node = action_choose_node_to_query(console_inventory(console), NULL);
-    if (!node)
-        return true;
-    if (view->needs)
-        return may_ask(console, node, view->needs);
-
-    const ListSource *source = view->list ? view->list->sources : NULL;
-    for (; source && (source->method || source->shape); source++)
-        if (source->method && !source->optional && !source->privileged)
-            return may_ask(console, node, source->method);
-    return true;
 }

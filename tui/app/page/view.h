@@ -99,6 +99,8 @@ struct ViewClass {
     bool own_panels;
     /* The view draws everything below the status line, and takes every key. */
     bool whole;
+    /* While it is the current view, another one that opens waits behind it. */
+    bool keeps_focus;
     /* For a view with `whole` set (see above): returns TRUE while it also covers the status
      * line. May be NULL. */
     bool (*is_fullscreen)(gpointer view);

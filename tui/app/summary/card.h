@@ -3,7 +3,7 @@
  * once the cursor rests. */
 #pragma once
 
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 
 typedef struct Card Card;
 

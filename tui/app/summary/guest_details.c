@@ -1,7 +1,7 @@
 #include "tui/app/summary/guest_details.h"
 
 #include "backend/wire/message.h"
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 #include "tui/widget/cell.h"
 
 #include <math.h>

@@ -6,7 +6,7 @@
  * on before, which its migration tasks name. */
 #pragma once
 
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 
 /* Points per chart time span; five seconds each in an hour's chart. */
 #define CHART_POINTS 720

@@ -218,7 +218,7 @@ static void on_remedy_chosen(gpointer user)
     const PlanDialog *dialog = user;
     g_autoptr(CommandLine) line = resolve_remedy(dialog);
     if (line)
-        command_line_run(dialog->console, line, false);
+        dialog->console->hooks->run_command_line(dialog->console, line, false);
 }
 
 /* Keeps the first remedy that the console can open. Returns its label, or NULL. */

@@ -6,7 +6,7 @@
  * unseen question. */
 #pragma once
 
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 #include "tui/app/work/targets.h"
 
 typedef struct {

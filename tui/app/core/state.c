@@ -1,4 +1,4 @@
-#include "tui/app/console_private.h"
+#include "tui/app/core/state.h"
 
 #include "backend/base/io.h"
 #include "backend/wire/message.h"

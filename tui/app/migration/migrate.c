@@ -1,10 +1,11 @@
 /* Migration of guests: the picker for the target node, ordered by the cluster's placement. A
  * node that is drained chooses the targets itself. */
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 
 #include "backend/base/text.h"
 #include "backend/placement/answer.h"
 #include "backend/wire/params/guest.h"
+#include "tui/app/migration/migrate.h"
 #include "tui/model/units.h"
 
 enum { NODE_SECONDS = 5, RETRY_SECONDS = 3, DEADLINE = 10000 /* ms */ };
