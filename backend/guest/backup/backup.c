@@ -211,13 +211,21 @@ BackupIndex *guest_backup_read_previous_index(const GuestBackup *backup, const c
         return NULL;
     }
 
-    for (guint i = 0; i < index->count; i++)
-        if (!session->store->ops->has_chunk(session, backup_index_digest_at(index, i))) {
+    const ChunkDigest *previous = NULL;
+    for (guint i = 0; i < index->count; i++) {
+        /* Most of a large disk is one chunk of zeros. */
+        const ChunkDigest *digest = backup_index_digest_at(index, i);
+        if (previous && chunk_digest_equal(previous, digest))
+            continue;
+
+        previous = digest;
+        if (!session->store->ops->has_chunk(session, digest)) {
             job_log(backup->job,
                     "a chunk of %s of the last backup is missing; all data is read", file);
-            backup_audit_chunk(session->store, backup->before->session->name,
-                               backup_index_digest_at(index, i), backup->job);
+            backup_audit_chunk(session->store, backup->before->session->name, digest,
+                               backup->job);
             return NULL;
         }
+    }
     return g_steal_pointer(&index);
 }
