@@ -56,13 +56,11 @@ static const Topic table[] = {
      "under Cluster, Users. Storages have no permissions.",
      "users"},
     {"a storage's backup retention", "set keep prune-backups maxfiles",
-     "Each backup job has its own: press b, then Enter. A job prunes its guests' manual "
-     "backups "
-     "too.",
+     "Each backup job has its own: press b, then Enter. A job prunes only its own backups.",
      "backup"},
     {"a guest's log", "boot console output journal syslog crash init failed debug",
-     "Its tab Log has an application's output, or else the log of its last task. In its "
-     "Timeline, l opens an earlier one. QEMU logs to /var/log/libvirt/qemu/NAME.log on the "
+     "Its tab Log has an application's output, or a system's journal. In its "
+     "Timeline, l opens a task's log. QEMU logs to /var/log/libvirt/qemu/NAME.log on the "
      "node.",
      "troubleshooting"},
     {"unlock a guest", "locked busy",
