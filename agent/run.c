@@ -154,6 +154,8 @@ static gboolean on_reload(gpointer user)
     g_autoptr(GError) error = NULL;
 
     sd_notify(0, "RELOADING=1");
+    metrics_history_save(run->agent.history);
+
     AgentConfig *fresh = conf_agent_load(run->config_path, &error);
     if (!fresh) {
         g_warning("the configuration was not reloaded: %s", error->message);

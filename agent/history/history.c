@@ -12,8 +12,10 @@
 #include <unistd.h>
 
 #define FILE_NAME    "history"
+#define JOURNAL_NAME "history.journal"
 #define DAMAGED_NAME "history.damaged"
-enum { FILE_DEADLINE = 30000 };
+#define WORKER_KEY   "the history's file"
+enum { FILE_DEADLINE = 30000, INCREMENTS_MAX = 86400 / HISTORY_SAVE_EVERY };
 
 struct MetricsHistory {
     Agent *agent;
@@ -21,14 +23,19 @@ struct MetricsHistory {
     char *boot_id;
     int directory;
     guint timer;
+    HistoryJournal journal;
+    gboolean can_append; /* all that was serialized is on the disk */
     gboolean saving;
     gboolean load_failed; /* the next save retries loading the history file instead of saving */
 };
 
+/* A worker's job, and on success its result. */
 typedef struct {
     int directory; /* a separate descriptor, since the job may outlive the MetricsHistory */
     char *boot_id;
-    GBytes *bytes;
+    GBytes *bytes; /* to write */
+    History *loaded;
+    HistoryJournal journal;
 } MetricsFileIoJob;
 
 static void metrics_file_io_job_free(gpointer data)
@@ -37,6 +44,7 @@ static void metrics_file_io_job_free(gpointer data)
     close(work->directory);
     g_free(work->boot_id);
     g_clear_pointer(&work->bytes, g_bytes_unref);
+    history_free(work->loaded);
     g_free(work);
 }
 
@@ -45,86 +53,160 @@ static void submit_job(MetricsHistory *keeper, GBytes *bytes, WorkerFunction run
                        WorkerDone done)
 {
     MetricsFileIoJob *work = g_new(MetricsFileIoJob, 1);
-    *work = (MetricsFileIoJob){fcntl(keeper->directory, F_DUPFD_CLOEXEC, 0),
-                               g_strdup(keeper->boot_id), bytes};
-    worker_submit(keeper->agent->workers,
-                  &(WorkerJob){.key = "the history's file",
-                               .deadline = FILE_DEADLINE,
-                               .run = run,
-                               .data = work,
-                               .free_data = metrics_file_io_job_free,
-                               .free_result = (GDestroyNotify)history_free,
-                               .done = done,
-                               .user = keeper});
+    *work = (MetricsFileIoJob){.directory = fcntl(keeper->directory, F_DUPFD_CLOEXEC, 0),
+                               .boot_id = g_strdup(keeper->boot_id),
+                               .bytes = bytes,
+                               .journal = keeper->journal};
+    worker_submit(keeper->agent->workers, &(WorkerJob){.key = WORKER_KEY,
+                                                       .deadline = FILE_DEADLINE,
+                                                       .run = run,
+                                                       .data = work,
+                                                       .free_data = metrics_file_io_job_free,
+                                                       .done = done,
+                                                       .user = keeper});
 }
 
 /* ---- saving ---- */
 
-static gpointer write_history_file_in_worker(gpointer data, GError **error)
+static gboolean write_whole(int directory, GBytes *bytes, GError **error)
 {
-    const MetricsFileIoJob *work = data;
-    (void)history_file_write(work->directory, FILE_NAME, work->bytes, error);
-    return NULL;
+    static GMutex lock; /* at shutdown a worker may still be writing the same draft */
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&lock);
+    if (!history_file_write(directory, FILE_NAME, bytes, error))
+        return FALSE;
+
+    (void)unlinkat(directory, JOURNAL_NAME, 0); /* it does not continue the new file */
+    return TRUE;
 }
 
-static void on_history_saved(gpointer result, const GError *error, gpointer user)
+static gpointer run_write_whole(gpointer data, GError **error)
+{
+    MetricsFileIoJob *work = data;
+    return write_whole(work->directory, work->bytes, error) ? work : NULL;
+}
+
+static void on_whole_written(gpointer result, const GError *error, gpointer user)
 {
     MetricsHistory *keeper = user;
     keeper->saving = FALSE;
+    keeper->journal = (HistoryJournal){0};
+    keeper->can_append = !error;
     if (error)
         event_log_add(keeper->agent->events, EVENT_WARNING, keeper->agent->node, NULL,
                       "cannot save the metrics history: %s", error->message);
 }
 
-static gpointer run_load_metrics_history(gpointer data, GError **error);
-static void on_history_loaded(gpointer result, const GError *error, gpointer user);
+static gpointer run_append(gpointer data, GError **error)
+{
+    MetricsFileIoJob *work = data;
+    if (!history_journal_append(work->directory, JOURNAL_NAME, work->bytes, &work->journal,
+                                error))
+        return NULL;
+    return work;
+}
 
-static gboolean on_save(gpointer user)
+static void on_appended(gpointer result, const GError *error, gpointer user)
 {
     MetricsHistory *keeper = user;
-
-    if (keeper->load_failed) {
-        keeper->load_failed = FALSE;
-        submit_job(keeper, NULL, run_load_metrics_history, on_history_loaded);
-    } else if (!keeper->saving && keeper->history) {
-        keeper->saving = TRUE;
-        submit_job(
-            keeper,
-            history_serialize_metrics(keeper->history, history_time_now(), keeper->boot_id),
-            write_history_file_in_worker, on_history_saved);
+    keeper->saving = FALSE;
+    if (error) {
+        g_info("writing the whole metrics history: %s", error->message);
+        keeper->can_append = FALSE;
+        metrics_history_save(keeper);
+        return;
     }
-    return G_SOURCE_CONTINUE;
+
+    keeper->journal = ((const MetricsFileIoJob *)result)->journal;
+}
+
+void metrics_history_save(MetricsHistory *keeper)
+{
+    if (!keeper->history || keeper->saving)
+        return;
+
+    /* An abandoned write could land after this one, and undo it. */
+    const double overdue = worker_overdue_seconds(keeper->agent->workers, WORKER_KEY);
+    if (overdue > 0) {
+        event_log_add(
+            keeper->agent->events, EVENT_WARNING, keeper->agent->node, NULL,
+            "cannot save the metrics history: the disk of %s has not answered for %.0f s",
+            keeper->agent->config->state, overdue);
+        return;
+    }
+
+    keeper->saving = TRUE;
+    const HistoryTime now = history_time_now();
+    if (keeper->can_append && keeper->journal.increments < INCREMENTS_MAX)
+        submit_job(keeper, history_serialize_increment(keeper->history, now, keeper->boot_id),
+                   run_append, on_appended);
+    else
+        submit_job(keeper, history_serialize_metrics(keeper->history, now, keeper->boot_id),
+                   run_write_whole, on_whole_written);
 }
 
 /* ---- loading ---- */
 
-static gboolean has_wrong_type_or_size(int directory)
+static gboolean has_wrong_type_or_size(int directory, const char *name)
 {
     struct stat status;
-    return fstatat(directory, FILE_NAME, &status, AT_SYMLINK_NOFOLLOW) == 0 &&
+    return fstatat(directory, name, &status, AT_SYMLINK_NOFOLLOW) == 0 &&
            (!S_ISREG(status.st_mode) || status.st_size > HISTORY_FILE_MAX);
 }
 
 /* Fails with WIRE_ERROR_NOT_FOUND if the file is missing, and WIRE_ERROR_STORAGE if it is
  * damaged. After any other error it may be intact. */
-static gpointer run_load_metrics_history(gpointer data, GError **error)
+static GBytes *read_file(int directory, const char *name, GError **error)
 {
-    const MetricsFileIoJob *work = data;
     g_autoptr(GError) failure = NULL;
-    g_autoptr(GBytes) bytes = history_file_read(work->directory, FILE_NAME, &failure);
-    if (!bytes && wire_error_code(failure) == WIRE_ERROR_STORAGE &&
-        !has_wrong_type_or_size(work->directory))
+    GBytes *bytes = history_file_read(directory, name, &failure);
+    if (bytes)
+        return bytes;
+
+    if (wire_error_code(failure) == WIRE_ERROR_STORAGE &&
+        !has_wrong_type_or_size(directory, name))
         return wire_fail_null(error, WIRE_ERROR_UNAVAILABLE, "%s", failure->message);
 
-    if (bytes) {
-        History *history =
-            history_deserialize_metrics(g_bytes_get_data(bytes, NULL), g_bytes_get_size(bytes),
-                                        history_time_now(), work->boot_id, &failure);
-        if (history)
-            return history;
-    }
+    g_propagate_error(error, g_steal_pointer(&failure));
+    return NULL;
+}
 
-    if (wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
+static gboolean load_file(MetricsFileIoJob *work, GError **error)
+{
+    g_autoptr(GBytes) bytes = read_file(work->directory, FILE_NAME, error);
+    if (!bytes)
+        return FALSE;
+
+    work->loaded =
+        history_deserialize_metrics(g_bytes_get_data(bytes, NULL), g_bytes_get_size(bytes),
+                                    history_time_now(), work->boot_id, error);
+    return work->loaded != NULL;
+}
+
+static gboolean load_journal(MetricsFileIoJob *work, GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    g_autoptr(GBytes) bytes = read_file(work->directory, JOURNAL_NAME, &failure);
+    if (!bytes && wire_error_code(failure) == WIRE_ERROR_UNAVAILABLE)
+        return wire_fail(error, WIRE_ERROR_UNAVAILABLE, "%s", failure->message);
+    if (!bytes)
+        return TRUE;
+
+    return history_replay_journal(work->loaded, g_bytes_get_data(bytes, NULL),
+                                  g_bytes_get_size(bytes), history_time_now(), work->boot_id,
+                                  &work->journal, error);
+}
+
+/* Its errors are those of read_file(). */
+static gpointer run_load(gpointer data, GError **error)
+{
+    MetricsFileIoJob *work = data;
+    g_autoptr(GError) failure = NULL;
+    if (load_file(work, &failure))
+        (void)load_journal(work, &failure);
+    if (!failure)
+        return work;
+
+    if (wire_error_code(failure) == WIRE_ERROR_STORAGE)
         (void)renameat(work->directory, FILE_NAME, work->directory, DAMAGED_NAME);
     g_propagate_error(error, g_steal_pointer(&failure));
     return NULL;
@@ -133,7 +215,15 @@ static gpointer run_load_metrics_history(gpointer data, GError **error)
 static void on_history_loaded(gpointer result, const GError *error, gpointer user)
 {
     MetricsHistory *keeper = user;
-    keeper->load_failed = error && wire_error_code(error) != WIRE_ERROR_NOT_FOUND &&
+    if (!error) {
+        MetricsFileIoJob *work = result;
+        keeper->history = g_steal_pointer(&work->loaded);
+        keeper->journal = work->journal;
+        keeper->can_append = TRUE;
+        return;
+    }
+
+    keeper->load_failed = wire_error_code(error) != WIRE_ERROR_NOT_FOUND &&
                           wire_error_code(error) != WIRE_ERROR_STORAGE;
     if (keeper->load_failed) { /* no fallback to an empty history: saving it would overwrite an
                                   intact file */
@@ -144,10 +234,23 @@ static void on_history_loaded(gpointer result, const GError *error, gpointer use
         return;
     }
 
-    keeper->history = result ? result : history_new_for_metrics(history_time_now());
-    if (error && wire_error_code(error) != WIRE_ERROR_NOT_FOUND)
+    if (wire_error_code(error) != WIRE_ERROR_NOT_FOUND)
         event_log_add(keeper->agent->events, EVENT_WARNING, keeper->agent->node, NULL,
                       "starting with an empty metrics history: %s", error->message);
+    keeper->history = history_new_for_metrics(history_time_now());
+    metrics_history_save(keeper); /* a journal needs a file to continue */
+}
+
+static gboolean on_save_timer(gpointer user)
+{
+    MetricsHistory *keeper = user;
+    if (keeper->load_failed) {
+        keeper->load_failed = FALSE;
+        submit_job(keeper, NULL, run_load, on_history_loaded);
+    } else {
+        metrics_history_save(keeper);
+    }
+    return G_SOURCE_CONTINUE;
 }
 
 MetricsHistory *metrics_history_new(Agent *agent)
@@ -157,8 +260,8 @@ MetricsHistory *metrics_history_new(Agent *agent)
     keeper->boot_id = proc_boot_id();
     keeper->directory = open(agent->config->state, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
-    keeper->timer = g_timeout_add_seconds(HISTORY_SAVE_EVERY, on_save, keeper);
-    submit_job(keeper, NULL, run_load_metrics_history, on_history_loaded);
+    keeper->timer = g_timeout_add_seconds(HISTORY_SAVE_EVERY, on_save_timer, keeper);
+    submit_job(keeper, NULL, run_load, on_history_loaded);
     return keeper;
 }
 
@@ -172,7 +275,7 @@ void metrics_history_free(MetricsHistory *keeper)
         g_autoptr(GError) error = NULL;
         g_autoptr(GBytes) bytes =
             history_serialize_metrics(keeper->history, history_time_now(), keeper->boot_id);
-        if (!history_file_write(keeper->directory, FILE_NAME, bytes, &error))
+        if (!write_whole(keeper->directory, bytes, &error))
             g_warning("cannot save the metrics history: %s", error->message);
     }
 

@@ -1,8 +1,9 @@
 /* history/history - the agent's metrics history, kept in memory and saved to a file.
  *
- * A worker reads the file (history in the state directory) at startup, and writes it every
- * HISTORY_SAVE_EVERY seconds and at shutdown; a crash loses that much of the finest series. See
- * backend/node/history.h for its size limit. A damaged file is kept as history.damaged, and an
+ * A worker reads the file (history in the state directory) and its journal (history.journal) at
+ * startup. Every HISTORY_SAVE_EVERY seconds it appends to the journal, so a crash loses at most
+ * that much. The file is written once a day, at shutdown, and when appending fails. See
+ * backend/node/history.h for the size limit. A damaged file is kept as history.damaged, and an
  * event is logged. */
 #pragma once
 
@@ -13,11 +14,14 @@
 
 #include <jansson.h>
 
-#define HISTORY_SAVE_EVERY 300
+/* With the time that a save may take, this is under ten minutes. */
+#define HISTORY_SAVE_EVERY 540
 
 typedef struct MetricsHistory MetricsHistory;
 
 MetricsHistory *metrics_history_new(Agent *agent);
+/* Starts a save out of turn, unless one is under way. */
+void metrics_history_save(MetricsHistory *keeper);
 /* Saves the history, waiting for the disk, and frees it. */
 void metrics_history_free(MetricsHistory *keeper);
 

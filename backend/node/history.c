@@ -189,6 +189,7 @@ static void history_metric_rings_add_sample(HistoryMetricRings *object, gint64 t
     }
 
     object->added = time;
+    object->is_saved = FALSE;
 }
 
 gboolean history_add_metrics(History *history, HistoryKind kind, const char *name,

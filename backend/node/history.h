@@ -25,7 +25,12 @@
  * anything but a complete, valid history is an error, and the caller starts a new one. Series
  * are stored by name: one that a later version adds starts empty, one that it drops is skipped.
  *
- * One thread at a time. Only the two file functions block. */
+ * Journal. Rewriting the file every few minutes would wear a disk, so what has changed is
+ * appended to a journal as a compressed increment. Each names the checksum of the file or
+ * increment before it. So a journal ends at a torn write, and one that is left from an earlier
+ * file is empty. The file is valid without its journal.
+ *
+ * One thread at a time. Only the functions that take a directory block. */
 #pragma once
 
 #include <glib.h>
@@ -136,6 +141,27 @@ GBytes *history_serialize_metrics(History *history, HistoryTime now, const char 
 /* Parses a serialized history. WIRE_ERROR_STORAGE gives the reason if it is invalid. */
 History *history_deserialize_metrics(const guint8 *data, size_t length, HistoryTime now,
                                      const char *boot_id, GError **error);
+
+/* Returns what has changed since the history was last serialized or parsed. If a result is not
+ * stored, later increments are of no use: serialize the whole history. */
+GBytes *history_serialize_increment(History *history, HistoryTime now, const char *boot_id);
+
+/* The valid part of a journal. It is zero once the history's file has been written. */
+typedef struct {
+    size_t length; /* bytes */
+    guint increments;
+} HistoryJournal;
+
+/* Applies a journal's increments to the history that was just parsed. Safe on any input. Fails
+ * with WIRE_ERROR_STORAGE if an increment has the right checksums but is invalid; then free the
+ * history. */
+gboolean history_replay_journal(History *history, const guint8 *data, size_t length,
+                                HistoryTime now, const char *boot_id, HistoryJournal *journal,
+                                GError **error);
+/* Stores an increment durably after the valid part of the journal `name`, and extends that.
+ * Fails with WIRE_ERROR_LIMIT beyond HISTORY_FILE_MAX, or like history_file_write(). */
+gboolean history_journal_append(int directory, const char *name, GBytes *increment,
+                                HistoryJournal *journal, GError **error);
 
 /* Write and read the history file `name` in the open directory. Both block: use a worker.
  * Writes are atomic. Errors: WIRE_ERROR_NOT_FOUND if it is missing, else WIRE_ERROR_STORAGE. */

@@ -15,7 +15,9 @@ typedef struct {
 
 typedef struct HistoryMetricRings {
     HistoryKind kind;
-    gint64 added; /* time of the latest sample, on the history's clock */
+    gint64 added;      /* time of the latest sample, on the history's clock */
+    gint64 saved;      /* `added` when it was last serialized, or 0 */
+    gboolean is_saved; /* it has had no sample since then */
     HistoryRing rings[HISTORY_SPAN_COUNT];
 } HistoryMetricRings;
 
@@ -24,6 +26,7 @@ struct History {
     guint removals;      /* number of objects removed so far */
     gint64 base;         /* the history's time is CLOCK_BOOTTIME plus this, in ms */
     gint64 shift;        /* wall clock minus the metrics history's clock, in seconds */
+    guint64 checksum;    /* of the file or increment that was last serialized or parsed */
 };
 
 /* Bounds of the history's time in ms. They prevent negative slots and overflow in time sums. */

@@ -1,3 +1,4 @@
+node_deps = [client, http, net, libm, dependency('libzstd')]
 node_lib = static_library('node',
   'buses.c',
   'clock.c',
@@ -17,5 +18,5 @@ node_lib = static_library('node',
   'text.c',
   'units.c',
   'log_and_updates.c',
-  include_directories: root_inc, dependencies: [client, http, net, libm])
-node = declare_dependency(link_with: node_lib, dependencies: [client, http, net, libm])
+  include_directories: root_inc, dependencies: node_deps)
+node = declare_dependency(link_with: node_lib, dependencies: node_deps)

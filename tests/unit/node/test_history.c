@@ -1,5 +1,7 @@
 #include "backend/base/bytes.h"
+#include "backend/base/each.h"
 #include "backend/base/error.h"
+#include "backend/base/io.h"
 #include "backend/node/history.h"
 #include "backend/node/history_ring.h"
 
@@ -457,6 +459,228 @@ static void test_guest_without_waits(void)
     }
 }
 
+/* ---- the journal ---- */
+
+/* A history that is saved as the agent does it. */
+typedef struct {
+    char *path;
+    int directory;
+    History *history;
+    GBytes *file;
+    HistoryJournal journal;
+    gint64 second;
+} Saved;
+
+static void saved_begin(Saved *saved, gconstpointer unused)
+{
+    saved->path = g_dir_make_tmp("history-XXXXXX", NULL);
+    g_assert_nonnull(saved->path);
+    saved->directory = open(saved->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    saved->history = history_new_for_metrics(at(0));
+    saved->file = history_serialize_metrics(saved->history, at(0), "boot");
+}
+
+static void saved_end(Saved *saved, gconstpointer unused)
+{
+    g_assert_cmpint(unlinkat(saved->directory, "journal", 0), ==, 0);
+    (void)close(saved->directory);
+    g_assert_cmpint(g_rmdir(saved->path), ==, 0);
+
+    g_free(saved->path);
+    history_free(saved->history);
+    g_bytes_unref(saved->file);
+}
+
+static void add_random(Saved *saved, const char *name)
+{
+    double values[HISTORY_SERIES_MAX];
+    for (int i = 0; i < HISTORY_SERIES_MAX; i++)
+        values[i] = g_test_rand_int_range(0, 10) ? g_test_rand_double() : NAN;
+
+    const HistoryKind kind = g_str_equal(name, "node1") ? HISTORY_NODE : HISTORY_GUEST;
+    g_assert_true(
+        history_add_metrics(saved->history, kind, name, NULL, at(saved->second), values, NULL));
+}
+
+static void add_for(Saved *saved, const char *name, int seconds)
+{
+    for (int i = 0; i < seconds; i++, saved->second++)
+        add_random(saved, name);
+}
+
+static void append(Saved *saved)
+{
+    g_autoptr(GError) error = NULL;
+    g_autoptr(GBytes) increment =
+        history_serialize_increment(saved->history, at(saved->second), "boot");
+    (void)history_journal_append(saved->directory, "journal", increment, &saved->journal,
+                                 &error);
+    g_assert_no_error(error);
+}
+
+static History *replay(GBytes *file, const guint8 *data, size_t length, HistoryTime now,
+                       const char *boot, HistoryJournal *journal)
+{
+    g_autoptr(GError) error = NULL;
+    History *history = history_deserialize_metrics(g_bytes_get_data(file, NULL),
+                                                   g_bytes_get_size(file), now, boot, &error);
+    g_assert_no_error(error);
+
+    (void)history_replay_journal(history, data, length, now, boot, journal, &error);
+    g_assert_no_error(error);
+    return history;
+}
+
+static History *load(Saved *saved, HistoryTime now, const char *boot)
+{
+    g_autoptr(GBytes) bytes = history_file_read(saved->directory, "journal", NULL);
+    g_assert_nonnull(bytes);
+    return replay(saved->file, g_bytes_get_data(bytes, NULL), g_bytes_get_size(bytes), now,
+                  boot, &saved->journal);
+}
+
+static void assert_same_history(const History *history, const History *expected)
+{
+    g_assert_cmpint(history->base, ==, expected->base);
+    g_assert_cmpuint(g_hash_table_size(history->objects), ==,
+                     g_hash_table_size(expected->objects));
+    HASH_EACH (const HistoryMetricRings, wanted, expected->objects) {
+        const HistoryMetricRings *object =
+            g_hash_table_lookup(history->objects, HASH_KEY(wanted));
+        g_assert_nonnull(object);
+        g_assert_cmpint(object->added, ==, wanted->added);
+
+        for (int span = 0; span < HISTORY_SPAN_COUNT; span++) {
+            const HistoryRing *ring = &object->rings[span], *other = &wanted->rings[span];
+            const size_t size = history_series_count(wanted->kind) * sizeof(float) *
+                                (size_t)history_shapes[wanted->kind][span].length;
+            g_assert_cmpint(ring->current, ==, other->current);
+            g_assert_cmpmem(ring->sums, sizeof ring->sums, other->sums, sizeof other->sums);
+            g_assert_cmpmem(ring->counts, sizeof ring->counts, other->counts,
+                            sizeof other->counts);
+            g_assert_cmpmem(ring->values, size, other->values, size);
+        }
+    }
+}
+
+/* Guests come, pause, go and return, over times that wrap each ring. */
+static void test_journal_is_exact(Saved *saved, gconstpointer unused)
+{
+    static const char *const names[] = {"node1", "vm/100", "vm/101", "ct/102"};
+    static const int pauses[] = {0, 0, 0, 1, 15, 400, 3599, 3600, 8000, 2 * DAY, 12 * DAY};
+    for (int round = 0; round < 50; round++) {
+        for (int step = g_test_rand_int_range(0, 6); step > 0; step--) {
+            const char *name = names[g_test_rand_int_range(0, G_N_ELEMENTS(names))];
+            if (g_test_rand_int_range(0, 12) == 0)
+                history_remove_object_metrics(saved->history, name);
+
+            saved->second += pauses[g_test_rand_int_range(0, G_N_ELEMENTS(pauses))];
+            add_for(saved, name, g_test_rand_int_range(0, 700));
+        }
+        if (g_test_rand_bit())
+            add_random(saved, "vm/100"); /* in the millisecond of the save */
+        append(saved);
+
+        const HistoryJournal written = saved->journal;
+        g_autoptr(History) loaded = load(saved, at(saved->second), "boot");
+        assert_same_history(loaded, saved->history);
+        g_assert_cmpuint(saved->journal.length, ==, written.length);
+        g_assert_cmpuint(saved->journal.increments, ==, written.increments);
+
+        if (round % 7 == 3) { /* a crash: go on with what was loaded */
+            history_free(saved->history);
+            saved->history = g_steal_pointer(&loaded);
+        }
+        if (round % 20 == 19) {
+            g_bytes_unref(saved->file);
+            saved->file = history_serialize_metrics(saved->history, at(saved->second), "boot");
+
+            /* The journal that was left adds nothing to the new file. */
+            g_autoptr(History) whole = load(saved, at(saved->second), "boot");
+            assert_same_history(whole, saved->history);
+            g_assert_cmpuint(saved->journal.length, ==, 0);
+        }
+    }
+}
+
+/* A power cut leaves a part of the last increment, or other bytes in its place. */
+static void test_journal_torn(Saved *saved, gconstpointer unused)
+{
+    add_for(saved, "node1", 100);
+    append(saved);
+    const size_t first = saved->journal.length;
+    g_autoptr(History) expected = load(saved, at(300), "boot");
+
+    add_for(saved, "node1", 100);
+    append(saved);
+    g_autoptr(GByteArray) bytes =
+        g_bytes_unref_to_array(history_file_read(saved->directory, "journal", NULL));
+
+    for (size_t cut = first; cut < bytes->len; cut += cut < first + 20 ? 1 : 397) {
+        HistoryJournal journal;
+        g_autoptr(History) shortened =
+            replay(saved->file, bytes->data, cut, at(300), "boot", &journal);
+        assert_same_history(shortened, expected);
+        g_assert_cmpuint(journal.length, ==, first);
+    }
+
+    memset(bytes->data + first + (bytes->len - first) / 2, 0x5a, 64);
+    g_assert_true(
+        io_replace_file(saved->directory, "journal", bytes->data, bytes->len, 0600, FALSE));
+    g_clear_pointer(&saved->history, history_free);
+    saved->history = load(saved, at(300), "boot");
+    assert_same_history(saved->history, expected);
+
+    /* The next increment takes its place, though it is shorter. */
+    saved->second = 300;
+    add_for(saved, "node1", 10);
+    append(saved);
+    g_autoptr(History) continued = load(saved, at(310), "boot");
+    assert_same_history(continued, saved->history);
+}
+
+/* After a reboot the points keep their time of day, and what was not saved is a gap. */
+static void test_journal_after_reboot(Saved *saved, gconstpointer unused)
+{
+    for (; saved->second < 100; saved->second++)
+        add_node(saved->history, at(saved->second), (double)saved->second);
+    append(saved);
+
+    const HistoryTime on = {.up = 20 * MS, .wall = at(500).wall};
+    g_autoptr(History) loaded = load(saved, on, "another boot");
+    HistoryResult result = query(loaded, HISTORY_HOUR, 0, on);
+    g_assert_cmpint(result.start, ==, WALL / MS);
+    g_assert_cmpuint(result.points, ==, 500);
+    for (size_t i = 0; i < result.points; i++)
+        g_assert_true(i < 100 ? cpu_at(&result, i) == (float)i : isnan(cpu_at(&result, i)));
+    history_result_clear(&result);
+}
+
+/* It holds the new points, and next to nothing of a guest that is off. */
+static void test_journal_size(Saved *saved, gconstpointer unused)
+{
+    add_for(saved, "vm/100", 4000);
+    append(saved);
+
+    const size_t before = saved->journal.length;
+    add_for(saved, "vm/100", 600);
+    append(saved);
+    const size_t running = saved->journal.length;
+    g_assert_cmpuint(running - before, <, sizeof(float) * HISTORY_GUEST_COUNT * 60 + 1024);
+
+    saved->second += 600;
+    append(saved);
+    g_assert_cmpuint(saved->journal.length - running, <, 200);
+
+    g_autoptr(GError) error = NULL;
+    g_autoptr(GBytes) increment =
+        history_serialize_increment(saved->history, at(saved->second), "boot");
+    HistoryJournal full = {.length = HISTORY_FILE_MAX - 1};
+    g_assert_false(
+        history_journal_append(saved->directory, "journal", increment, &full, &error));
+    g_assert_error(error, WIRE_ERROR, WIRE_ERROR_LIMIT);
+}
+
 static void test_file(void)
 {
     g_autoptr(GError) error = NULL;
@@ -508,5 +732,11 @@ int main(int argc, char **argv)
     g_test_add_func("/history/damage", test_damage);
     g_test_add_func("/history/file", test_file);
     g_test_add_func("/history/guest-without-waits", test_guest_without_waits);
+    g_test_add("/history/journal-is-exact", Saved, NULL, saved_begin, test_journal_is_exact,
+               saved_end);
+    g_test_add("/history/journal-torn", Saved, NULL, saved_begin, test_journal_torn, saved_end);
+    g_test_add("/history/journal-after-reboot", Saved, NULL, saved_begin,
+               test_journal_after_reboot, saved_end);
+    g_test_add("/history/journal-size", Saved, NULL, saved_begin, test_journal_size, saved_end);
     return g_test_run();
 }
