@@ -12,8 +12,8 @@
 #include <unistd.h>
 
 #define FILE_NAME    "history"
-#define JOURNAL_NAME "history.journal"
-#define DAMAGED_NAME "history.damaged"
+#define JOURNAL_NAME FILE_NAME ".journal"
+#define DAMAGED_NAME FILE_NAME ".damaged"
 #define WORKER_KEY   "the history's file"
 enum { FILE_DEADLINE = 30000, INCREMENTS_MAX = 86400 / HISTORY_SAVE_EVERY };
 

@@ -98,11 +98,47 @@ gint64 history_to_monotonic_time(const History *history, HistoryTime now)
     return CLAMP(now.up + history->base, HISTORY_TIME_MIN, HISTORY_TIME_MAX);
 }
 
+float history_points_get(const HistoryPoints *points, int index)
+{
+    if (points->values)
+        return points->values[index];
+    return points->known[index / 8] & (1 << index % 8) ? points->only : NAN;
+}
+
+static void expand_points(HistoryPoints *points, int length)
+{
+    float *values = g_new(float, length);
+    for (int i = 0; i < length; i++)
+        values[i] = history_points_get(points, i);
+
+    points->values = values;
+    g_clear_pointer(&points->known, g_free);
+}
+
+void history_points_set(HistoryPoints *points, int length, int index, float value)
+{
+    if (isnan(points->only))
+        points->only = value;
+    if (!points->values && !isnan(value) && value != points->only)
+        expand_points(points, length);
+
+    if (points->values)
+        points->values[index] = value;
+    else if (isnan(value))
+        points->known[index / 8] &= (guint8) ~(1 << index % 8);
+    else
+        points->known[index / 8] |= (guint8)(1 << index % 8);
+}
+
 static void history_metric_rings_free(gpointer data)
 {
     HistoryMetricRings *object = data;
-    for (int span = 0; span < HISTORY_SPAN_COUNT; span++)
-        g_free(object->rings[span].values);
+    for (int span = 0; span < HISTORY_SPAN_COUNT; span++) {
+        for (size_t series = 0; series < HISTORY_SERIES_MAX; series++) {
+            g_free(object->rings[span].points[series].values);
+            g_free(object->rings[span].points[series].known);
+        }
+    }
     g_free(object);
 }
 
@@ -134,12 +170,10 @@ HistoryMetricRings *history_metric_rings_new(HistoryKind kind, gint64 time)
     for (int span = 0; span < HISTORY_SPAN_COUNT; span++) {
         HistoryShape shape = history_shapes[kind][span];
         HistoryRing *ring = &object->rings[span];
-        size_t count = history_series_count(kind) * (size_t)shape.length;
-
         ring->current = history_slot_at_time(shape, time);
-        ring->values = g_new(float, count);
-        for (size_t i = 0; i < count; i++)
-            ring->values[i] = NAN;
+        for (size_t series = 0; series < history_series_count(kind); series++)
+            ring->points[series] =
+                (HistoryPoints){.known = g_new0(guint8, (shape.length + 7) / 8), .only = NAN};
     }
     return object;
 }
@@ -154,12 +188,14 @@ static float ring_average(const HistoryRing *ring, size_t series)
 static void ring_advance_to_slot(HistoryRing *ring, HistoryShape shape, size_t series_count,
                                  gint64 slot, const double *cover)
 {
+    const int index = (int)(ring->current % shape.length);
     for (size_t series = 0; series < series_count; series++) {
-        float *values = ring->values + series * (size_t)shape.length;
-        values[ring->current % shape.length] = ring_average(ring, series);
+        HistoryPoints *points = &ring->points[series];
+        history_points_set(points, shape.length, index, ring_average(ring, series));
         gint64 first = MAX(ring->current + 1, slot - shape.length);
         for (gint64 skipped = first; skipped < slot; skipped++)
-            values[skipped % shape.length] = cover ? (float)cover[series] : NAN;
+            history_points_set(points, shape.length, (int)(skipped % shape.length),
+                               cover ? (float)cover[series] : NAN);
 
         ring->sums[series] = 0;
         ring->counts[series] = 0;
@@ -237,7 +273,7 @@ static float ring_value_at(const HistoryRing *ring, HistoryShape shape, size_t s
         return NAN;
     if (slot == ring->current)
         return ring_average(ring, series);
-    return ring->values[series * (size_t)shape.length + (size_t)(slot % shape.length)];
+    return history_points_get(&ring->points[series], (int)(slot % shape.length));
 }
 
 static gboolean slot_has_sample(const HistoryMetricRings *object, HistorySpan span, gint64 slot)

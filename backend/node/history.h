@@ -6,10 +6,10 @@
  *   node       3600 x 1 s      1440 x 1 min     1488 x 30 min     280 KiB
  *   guest       360 x 10 s      288 x 5 min      372 x 2 h         60 KiB
  *
- * so the node and 50 guests take 3.2 MiB, both in memory and in the file. Points are 32-bit
- * floats. A point is the average of the known samples in its slot, or NAN if there were none,
- * so a gap stays a gap at every resolution. A sample covers the time since the previous one if
- * that is under two slots, so a tick that is a few milliseconds late leaves no gap.
+ * so the node and 50 guests take 3.2 MiB in the file, and at most that in memory. Points are
+ * 32-bit floats. A point is the average of the known samples in its slot, or NAN if there were
+ * none, so a gap stays a gap at every resolution. A sample covers the time since the previous
+ * one if that is under two slots, so a tick that is a few milliseconds late leaves no gap.
  *
  * Time. Points are indexed by a private monotonic clock: CLOCK_BOOTTIME plus a constant. Adding
  * a sample ignores the wall clock, and a query converts to wall-clock time with the current

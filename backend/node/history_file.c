@@ -68,17 +68,18 @@ static void write_le(GByteArray *bytes, guint64 number, guint size)
     g_byte_array_append(bytes, (const guint8 *)&number, size);
 }
 
-static void write_floats(GByteArray *bytes, const float *values, size_t count)
+static void write_points(GByteArray *bytes, const HistoryPoints *points, int length, int first,
+                         int count)
 {
-#if G_BYTE_ORDER == G_LITTLE_ENDIAN
-    g_byte_array_append(bytes, (const guint8 *)values, (guint)(count * sizeof *values));
-#else
-    for (size_t i = 0; i < count; i++) {
+    const size_t start = bytes->len;
+    g_byte_array_set_size(bytes, bytes->len + (guint)count * 4);
+
+    for (int i = 0; i < count; i++) {
+        const float value = history_points_get(points, (first + i) % length);
         guint32 bits;
-        memcpy(&bits, &values[i], sizeof bits);
-        write_le(bytes, bits, 4);
+        memcpy(&bits, &value, sizeof bits);
+        bytes_put_le(bytes->data + start + (size_t)i * 4, 4, bits);
     }
-#endif
 }
 
 /* Returns the index in the ring of the first of so many stored points. */
@@ -103,16 +104,12 @@ static void write_history_ring(GByteArray *bytes, const HistoryRing *ring, Histo
     write_le(bytes, (guint64)ring->current, 8);
 
     const int first = find_first_stored(ring, shape, points);
-    const int before_wrap = MIN(points, shape.length - first);
     for (size_t series = 0; series < series_count; series++) {
         guint64 sum_bits;
         memcpy(&sum_bits, &ring->sums[series], sizeof sum_bits);
         write_le(bytes, sum_bits, 8);
         write_le(bytes, ring->counts[series], 4);
-
-        const float *values = ring->values + series * (size_t)shape.length;
-        write_floats(bytes, values + first, (size_t)before_wrap);
-        write_floats(bytes, values, (size_t)(points - before_wrap));
+        write_points(bytes, &ring->points[series], shape.length, first, points);
     }
 }
 
@@ -261,13 +258,13 @@ static void parse_series(Reader *reader, HistoryRing *ring, HistoryShape shape, 
         ring->counts[series] = count;
     }
 
-    float *values = ring->values + (size_t)series * (size_t)shape.length;
     const int first = find_first_stored(ring, shape, stored);
     for (int i = 0; i < stored; i++) {
         const guint32 bits = (guint32)bytes_get_le(points + (size_t)i * 4, 4);
         float value;
         memcpy(&value, &bits, sizeof bits);
-        values[(first + i) % shape.length] = isfinite(value) ? value : NAN;
+        history_points_set(&ring->points[series], shape.length, (first + i) % shape.length,
+                           isfinite(value) ? value : NAN);
     }
 }
 

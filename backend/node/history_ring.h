@@ -3,14 +3,26 @@
 
 #include "backend/node/history.h"
 
+/* The points of one series in a ring. Many series, such as most waits, only ever have one value
+ * and gaps. They take a bit for each point, until a second value comes. */
+typedef struct {
+    float *values; /* NULL until then */
+    guint8 *known; /* NULL from then on; a bit for each point that is `only` and no gap */
+    float only;    /* NAN: there has been no value */
+} HistoryPoints;
+
+float history_points_get(const HistoryPoints *points, int index);
+/* length: the number of points in the ring. */
+void history_points_set(HistoryPoints *points, int length, int index, float value);
+
 /* A ring buffer of one object's metrics over one time span. Slots are numbered from time 0 of
- * the history's clock; slot s is at values[series * length + s % length]. The ring holds slots
+ * the history's clock; slot s has the index s % length. The ring holds slots
  * current - length to current - 1; slot `current` is still accumulating. */
 typedef struct {
     gint64 current;
     double sums[HISTORY_SERIES_MAX];
     guint32 counts[HISTORY_SERIES_MAX];
-    float *values;
+    HistoryPoints points[HISTORY_SERIES_MAX];
 } HistoryRing;
 
 typedef struct HistoryMetricRings {

@@ -232,6 +232,32 @@ static void test_clock_of_1970(void)
     history_result_clear(&result);
 }
 
+/* Such a series is stored in another way, until its second value. */
+static void test_single_value(void)
+{
+    g_autoptr(History) history = history_new_for_metrics(at(0));
+    const HistoryTime end = at(4000); /* the ring wraps, and gaps replace values */
+    for (int i = 0; i <= 4000; i++)
+        add_node(history, at(i), i % 7 == 0 ? NAN : 5);
+
+    const HistoryMetricRings *node = g_hash_table_lookup(history->objects, "node1");
+    g_assert_null(node->rings[HISTORY_HOUR].points[HISTORY_NODE_CPU].values);
+    HistoryResult before = query(history, HISTORY_HOUR, 0, end);
+    g_assert_cmpuint(before.points, ==, 3600);
+    for (size_t i = 0; i < before.points; i++)
+        g_assert_true((400 + i) % 7 == 0 ? isnan(cpu_at(&before, i)) : cpu_at(&before, i) == 5);
+
+    add_node(history, at(4001), 6);
+    add_node(history, at(4002), 6);
+    HistoryResult after = query(history, HISTORY_HOUR, 0, at(4002));
+    g_assert_cmpmem(after.values, 3598 * sizeof(float), before.values + 2,
+                    3598 * sizeof(float));
+    g_assert_cmpfloat(cpu_at(&after, 3599), ==, 6);
+
+    history_result_clear(&before);
+    history_result_clear(&after);
+}
+
 static History *reload(History *history, HistoryTime saved, const char *saved_boot,
                        HistoryTime loaded, const char *loaded_boot)
 {
@@ -496,6 +522,7 @@ static void add_random(Saved *saved, const char *name)
     double values[HISTORY_SERIES_MAX];
     for (int i = 0; i < HISTORY_SERIES_MAX; i++)
         values[i] = g_test_rand_int_range(0, 10) ? g_test_rand_double() : NAN;
+    values[1] = 0;
 
     const HistoryKind kind = g_str_equal(name, "node1") ? HISTORY_NODE : HISTORY_GUEST;
     g_assert_true(
@@ -539,6 +566,16 @@ static History *load(Saved *saved, HistoryTime now, const char *boot)
                   boot, &saved->journal);
 }
 
+static void assert_same_points(const HistoryPoints *points, const HistoryPoints *expected,
+                               int length)
+{
+    for (int i = 0; i < length; i++) {
+        const float value = history_points_get(points, i),
+                    wanted = history_points_get(expected, i);
+        g_assert_true(isnan(wanted) ? isnan(value) : value == wanted);
+    }
+}
+
 static void assert_same_history(const History *history, const History *expected)
 {
     g_assert_cmpint(history->base, ==, expected->base);
@@ -552,13 +589,13 @@ static void assert_same_history(const History *history, const History *expected)
 
         for (int span = 0; span < HISTORY_SPAN_COUNT; span++) {
             const HistoryRing *ring = &object->rings[span], *other = &wanted->rings[span];
-            const size_t size = history_series_count(wanted->kind) * sizeof(float) *
-                                (size_t)history_shapes[wanted->kind][span].length;
             g_assert_cmpint(ring->current, ==, other->current);
             g_assert_cmpmem(ring->sums, sizeof ring->sums, other->sums, sizeof other->sums);
             g_assert_cmpmem(ring->counts, sizeof ring->counts, other->counts,
                             sizeof other->counts);
-            g_assert_cmpmem(ring->values, size, other->values, size);
+            for (size_t series = 0; series < history_series_count(wanted->kind); series++)
+                assert_same_points(&ring->points[series], &other->points[series],
+                                   history_shapes[wanted->kind][span].length);
         }
     }
 }
@@ -725,6 +762,7 @@ int main(int argc, char **argv)
     g_test_add_func("/history/full-ring", test_full_ring);
     g_test_add_func("/history/clock-jumps", test_clock_jumps);
     g_test_add_func("/history/clock-of-1970", test_clock_of_1970);
+    g_test_add_func("/history/single-value", test_single_value);
     g_test_add_func("/history/save-and-load", test_save_and_load);
     g_test_add_func("/history/load-after-reboot", test_load_after_reboot);
     g_test_add_func("/history/size", test_size);
