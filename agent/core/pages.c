@@ -1,6 +1,8 @@
 #include "agent/core/pages.h"
 
+#include <dlfcn.h>
 #include <glib.h>
+#include <link.h>
 #include <malloc.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -37,7 +39,15 @@ static gboolean parse_smaps_header_line(const char *line, Mapping *mapping)
     return TRUE;
 }
 
-void process_release_reclaimable_memory(void)
+/* Another thread may unmap any other file, and get memory of its own at the same address. */
+static gboolean is_loaded_object(uintptr_t address)
+{
+    struct dl_find_object object;
+    return _dl_find_object((void *)address, &object) == 0; /* NOLINT */
+}
+
+/* Runs once, with the loader's lock held, so that no library is unloaded meanwhile. */
+static int drop_unmodified_pages(struct dl_phdr_info *first, size_t size, void *unused)
 {
     char line[4096];
     Mapping mapping = {0};
@@ -48,12 +58,17 @@ void process_release_reclaimable_memory(void)
          * became read-only. */
         if (!parse_smaps_header_line(line, &mapping) && mapping.is_copy &&
             g_str_has_prefix(line, OWN_PAGES) &&
-            strtoul(line + strlen(OWN_PAGES), NULL, 10) == 0)
+            strtoul(line + strlen(OWN_PAGES), NULL, 10) == 0 && is_loaded_object(mapping.start))
             (void)madvise((void *)mapping.start, mapping.end - mapping.start, /* NOLINT */
                           MADV_DONTNEED);
     }
     if (maps)
         (void)fclose(maps);
+    return 1;
+}
 
+void process_release_reclaimable_memory(void)
+{
+    (void)dl_iterate_phdr(drop_unmodified_pages, NULL);
     (void)malloc_trim(0);
 }
