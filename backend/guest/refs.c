@@ -236,7 +236,11 @@ char *guest_refs_missing_volume_lookup_key(const char *path)
 
 void guest_refs_mark_path_in_use(GuestRefs *refs, const char *path)
 {
-    g_hash_table_add(refs->added, g_strdup(path));
+    /* Each snapshot of a VM names its files again. */
+    if (refs->whom && g_hash_table_lookup(refs->added, path) == refs->whom)
+        return;
+
+    g_hash_table_insert(refs->added, g_strdup(path), refs->whom);
     if (*path != '/') {
         if (*path)
             record_name(refs, path);
@@ -274,6 +278,9 @@ void guest_refs_add_paths_from_text(GuestRefs *refs, const char *value)
         return;
     }
 
+    if (!strchr(value, '/'))
+        return;
+
     g_auto(GStrv) words = g_strsplit_set(value, " \t\r\n,=:;\"'{}[]", -1);
     for (char **word = words; *word; word++)
         if (**word == '/' && (*word)[1])
@@ -288,9 +295,11 @@ void guest_refs_add_bridge(GuestRefs *refs, const char *bridge)
 
 static void append_added_paths(GString *text, const GuestRefs *refs, GHashTable *seen)
 {
-    HASH_EACH (char, path, refs->added)
+    HASH_EACH (const char, whom, refs->added) {
+        char *path = HASH_KEY(whom);
         if (!strchr(path, '\n') && g_hash_table_add(seen, path))
             g_string_append_printf(text, "%s\n", path);
+    }
 }
 
 char *guest_refs_serialize_used_paths(const GuestRefs *refs)

@@ -20,7 +20,7 @@ struct GuestRefs {
     /* Keyed by path, "device:inode" and name; each value lists the guests or other owners that
      * use it (GPtrArray of char *, borrowed). */
     GHashTable *users[USES];
-    GHashTable *added; /* set of all added paths and volume names, not canonicalized */
+    GHashTable *added; /* each added path or volume name, not canonicalized -> its last user */
     char *doubt;       /* a user whose references are not all known, and why; or NULL */
     char *image_doubt; /* the same for an image, which cannot refer to a directory */
     gboolean has_libvirt;
