@@ -55,7 +55,7 @@ static void record_missing_resource(const ResourceCheck *search, MissingResource
 static gboolean connect_libvirt(ResourceCheck *search)
 {
     if (!search->connection)
-        search->connection = kvm_connect(search->settings->libvirt_uri, NULL);
+        search->connection = kvm_thread_connection(search->settings->libvirt_uri, NULL);
     return search->connection != NULL;
 }
 

@@ -144,7 +144,7 @@ static gboolean find_host_device(const GuestSettings *settings, const Item *item
 static GPtrArray *read_vm_specs(const GuestSettings *settings, gboolean all)
 {
     GPtrArray *specs = g_ptr_array_new_with_free_func((GDestroyNotify)guest_spec_free);
-    g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, NULL);
+    g_autoptr(KvmConnection) connection = kvm_thread_connection(settings->libvirt_uri, NULL);
     virDomainPtr *domains = NULL;
     int count = connection ? virConnectListAllDomains(connection, &domains,
                                                       all ? 0 : VIR_CONNECT_LIST_DOMAINS_ACTIVE)

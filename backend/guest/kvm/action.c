@@ -373,7 +373,7 @@ gboolean kvm_recover_interrupted_action(const GuestSettings *settings, const cha
                          "procedure for VMs");
 
     (void)kvm_events_start();
-    g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
+    g_autoptr(KvmConnection) connection = kvm_thread_connection(settings->libvirt_uri, error);
     if (!connection)
         return FALSE;
 

@@ -21,7 +21,7 @@ gboolean kvm_list_volumes(const GuestSettings *settings, const char *native,
     g_autoptr(KvmDomain) domain = kvm_domain_open(settings, native, error);
     if (!domain)
         return FALSE;
-    g_autoptr(KvmXml) xml = kvm_domain_xml(domain, VIR_DOMAIN_XML_INACTIVE, error);
+    g_autoptr(KvmXml) xml = kvm_domain_settings_xml(domain, VIR_DOMAIN_XML_INACTIVE, error);
     if (!xml)
         return FALSE;
 

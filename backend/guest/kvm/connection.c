@@ -1,6 +1,8 @@
 /* The connection to libvirt's daemon, and its errors. */
 #include "backend/guest/kvm/busy.h"
 #include "backend/guest/kvm/kvm.h"
+#include "backend/guest/kvm/observe/events.h"
+#include "backend/guest/kvm/snapshot/definition_cache.h"
 #include "backend/guest/kvm/spec/xml.h"
 
 #include "backend/base/error.h"
@@ -32,6 +34,50 @@ KvmConnection *kvm_connect(const char *uri, GError **error)
                        "start it with systemctl start libvirtd",
                        uri, virGetLastErrorMessage());
     return connection;
+}
+
+typedef struct {
+    KvmConnection *connection;
+    const char *uri; /* interned */
+    gboolean has_events;
+} ThreadConnection;
+
+static void thread_connection_free(gpointer data)
+{
+    ThreadConnection *own = data;
+    kvm_disconnect(own->connection);
+    g_free(own);
+}
+
+static gboolean can_reuse(const ThreadConnection *own, const char *uri)
+{
+    if (!own || !g_str_equal(own->uri, uri) || own->has_events != kvm_events_are_running())
+        return FALSE;
+
+    /* Without the event loop, only a call shows that libvirtd has been restarted. */
+    unsigned long version;
+    return virConnectGetLibVersion(own->connection, &version) == 0;
+}
+
+KvmConnection *kvm_thread_connection(const char *uri, GError **error)
+{
+    static GPrivate key = G_PRIVATE_INIT(thread_connection_free);
+    ThreadConnection *own = g_private_get(&key);
+
+    if (!can_reuse(own, uri)) {
+        g_private_replace(&key, NULL);
+        const gboolean has_events = kvm_events_are_running();
+        KvmConnection *connection = kvm_connect(uri, error);
+        if (!connection)
+            return NULL;
+
+        own = g_new(ThreadConnection, 1);
+        *own = (ThreadConnection){connection, g_intern_string(uri), has_events};
+        g_private_set(&key, own);
+    }
+
+    (void)virConnectRef(own->connection);
+    return own->connection;
 }
 
 KvmConnection *kvm_connect_with_retry(const char *uri, GError **error)
@@ -84,7 +130,7 @@ gboolean kvm_domain_find_optional(KvmConnection *connection, const char *native,
 
 KvmDomain *kvm_domain_open(const GuestSettings *settings, const char *native, GError **error)
 {
-    g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
+    g_autoptr(KvmConnection) connection = kvm_thread_connection(settings->libvirt_uri, error);
     if (!connection)
         return NULL;
     return kvm_domain_find(connection, native, error);
@@ -92,7 +138,8 @@ KvmDomain *kvm_domain_open(const GuestSettings *settings, const char *native, GE
 
 char *kvm_domain_xml_text(KvmDomain *domain, unsigned flags, GError **error)
 {
-    char *text = virDomainGetXMLDesc(domain, flags);
+    char *text = flags == VIR_DOMAIN_XML_INACTIVE ? kvm_definition_cache_read(domain)
+                                                  : virDomainGetXMLDesc(domain, flags);
     if (!text)
         return kvm_domain_fail_null(error, domain, "the definition of ", "can't be read");
     return text;
@@ -104,6 +151,14 @@ KvmXml *kvm_domain_xml(KvmDomain *domain, unsigned flags, GError **error)
     if (!text)
         return NULL;
     return kvm_xml_parse(text, strlen(text), error);
+}
+
+KvmXml *kvm_domain_settings_xml(KvmDomain *domain, unsigned flags, GError **error)
+{
+    g_autofree char *text = kvm_domain_xml_text(domain, flags, error);
+    if (!text)
+        return NULL;
+    return kvm_xml_parse_settings(text, error);
 }
 
 static WireErrorCode map_error_code(int code)

@@ -179,7 +179,7 @@ gboolean kvm_recover_interrupted_define(const GuestSettings *settings, const cha
 char *kvm_definition_from_spec(const GuestSettings *settings, GuestSpec *spec, const Job *job,
                                GError **error)
 {
-    g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
+    g_autoptr(KvmConnection) connection = kvm_thread_connection(settings->libvirt_uri, error);
     if (!connection)
         return NULL;
 
@@ -219,7 +219,7 @@ gboolean kvm_create(const GuestSettings *settings, const char *native, GuestSpec
                     const Job *job, GError **error)
 {
     spec->uuid = guest_spec_strdup(spec, native);
-    g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
+    g_autoptr(KvmConnection) connection = kvm_thread_connection(settings->libvirt_uri, error);
     if (!connection)
         return FALSE;
 

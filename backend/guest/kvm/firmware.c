@@ -29,7 +29,7 @@ static gboolean may_use_nvram(const char *definitions, const char *name, GStrv p
 
 static gboolean is_other_nvram_user(KvmDomain *domain, const char *uuid, GStrv paths)
 {
-    g_autoptr(KvmXml) other = kvm_domain_xml(domain, VIR_DOMAIN_XML_INACTIVE, NULL);
+    g_autoptr(KvmXml) other = kvm_domain_settings_xml(domain, VIR_DOMAIN_XML_INACTIVE, NULL);
     if (!other || g_strcmp0(kvm_xml_text_at(kvm_xml_root(other), "uuid"), uuid) == 0)
         return FALSE;
 

@@ -24,6 +24,11 @@ typedef virDomain KvmDomain;
 /* Opens a connection; it has events and keepalives only where kvm_events_start() was called
  * before. Fails with WIRE_ERROR_UNAVAILABLE and a remedy. */
 KvmConnection *kvm_connect(const char *uri, GError **error);
+/* Like kvm_connect(), but returns a new reference to a connection that stays open until the
+ * calling thread ends. Threads do not share one, since libvirtd serves only five calls of a
+ * connection at once. It is replaced if it has broken. Not for a caller that counts on the
+ * closing of its connection or sets its keepalive, nor for the child of a fork(). */
+KvmConnection *kvm_thread_connection(const char *uri, GError **error);
 /* Like kvm_connect(), but waits up to a minute for a restarting daemon. For cleanup that must
  * reach a VM. */
 KvmConnection *kvm_connect_with_retry(const char *uri, GError **error);
@@ -57,8 +62,7 @@ KvmDomain *kvm_domain_find(KvmConnection *connection, const char *native, GError
 /* Like kvm_domain_find(), but succeeds with *domain NULL if the domain does not exist. */
 gboolean kvm_domain_find_optional(KvmConnection *connection, const char *native,
                                   KvmDomain **domain, GError **error);
-/* Connects and finds the domain. The domain holds the only reference to its connection
- * (virDomainGetConnect()), which is closed when the domain is freed. */
+/* Finds the domain on kvm_thread_connection(), and holds a reference to that. */
 KvmDomain *kvm_domain_open(const GuestSettings *settings, const char *native, GError **error);
 void kvm_domain_free(KvmDomain *domain);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(KvmDomain, kvm_domain_free)
@@ -71,9 +75,12 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(virDomainSnapshot, virDomainSnapshotFree)
 
 /* The virDomainXMLFlags for a definition that will be defined again: saved, with passwords. */
 #define KVM_XML_EDITABLE (VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE)
-/* A domain's definition, as text (g_free) or parsed; flags are virDomainXMLFlags. */
+/* A domain's definition, as text (g_free) or parsed; flags are virDomainXMLFlags. With
+ * VIR_DOMAIN_XML_INACTIVE alone, it goes through snapshot/definition_cache.h. */
 char *kvm_domain_xml_text(KvmDomain *domain, unsigned flags, GError **error);
 struct _xmlDoc *kvm_domain_xml(KvmDomain *domain, unsigned flags, GError **error);
+/* For reading only, and faster: see kvm_xml_parse_settings(). */
+struct _xmlDoc *kvm_domain_settings_xml(KvmDomain *domain, unsigned flags, GError **error);
 
 /* Returns the domain's persistent (saved) or live definition as a spec. */
 GuestSpec *kvm_domain_spec(KvmDomain *domain, gboolean saved, GError **error);

@@ -58,6 +58,7 @@ guest_sources += files(
   'observe/state.c',
   'observe/syn.c',
   'snapshot/damage.c',
+  'snapshot/definition_cache.c',
   'snapshot/lvm.c',
   'snapshot/memory.c',
   'snapshot/rollback.c',

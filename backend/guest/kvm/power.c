@@ -81,7 +81,7 @@ static gboolean request_power_change_and_wait(const Wait *wait, GError **error)
     const char *verb = wait->reboot ? "reboot" : "shut down";
     gboolean asked = FALSE;
 
-    g_autoptr(KvmXml) xml = kvm_domain_xml(action->domain, 0, NULL);
+    g_autoptr(KvmXml) xml = kvm_domain_settings_xml(action->domain, 0, NULL);
     if (xml && kvm_xml_summary(xml).agent) {
         job_log(action->job, "asking the guest agent to %s", verb);
         job_report_progress(action->job, -1, "waiting for the guest agent");

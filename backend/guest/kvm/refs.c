@@ -149,15 +149,15 @@ static gboolean has_pool_disk(const GuestSpec *spec)
 gboolean kvm_find_unreachable_disks(const GuestSettings *settings, const GuestRefs *here,
                                     const char *definition, GPtrArray *disks, GError **error)
 {
-    g_autoptr(KvmXml) xml = kvm_xml_parse(definition, strlen(definition), error);
+    g_autoptr(KvmXml) xml = kvm_xml_parse_settings(definition, error);
     if (!xml)
         return FALSE;
 
-    /* A drain asks about hundreds of VMs, and connecting costs more than all the rest. */
+    /* A drain asks about hundreds of VMs, and reaching libvirt costs more than the rest. */
     g_autoptr(GuestSpec) spec = kvm_spec_read(xml);
     g_autoptr(KvmConnection) connection = NULL;
     if (has_pool_disk(spec) || !guest_index_has_reached_libvirt(here)) {
-        connection = kvm_connect(settings->libvirt_uri, error);
+        connection = kvm_thread_connection(settings->libvirt_uri, error);
         if (!connection)
             return FALSE;
     }
@@ -338,7 +338,8 @@ gboolean kvm_collect_paths_in_use(const GuestSettings *settings, GuestRefs *refs
                                   GError **error)
 {
     g_autoptr(GError) failure = NULL;
-    g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, &failure);
+    g_autoptr(KvmConnection) connection =
+        kvm_thread_connection(settings->libvirt_uri, &failure);
     if (!connection)
         return !libvirt_may_have_domains(settings->libvirt_uri) || wire_pass(error, &failure);
     g_autofree virDomainPtr *domains = NULL;

@@ -52,7 +52,7 @@ static const char *find_template(const xmlNode *domain, const GuestSpec *spec)
 /* Fails with WIRE_ERROR_STATE if the VM has no Secure Boot. */
 static gboolean find_firmware(KvmDomain *domain, Firmware *firmware, GError **error)
 {
-    g_autoptr(KvmXml) xml = kvm_domain_xml(domain, VIR_DOMAIN_XML_INACTIVE, error);
+    g_autoptr(KvmXml) xml = kvm_domain_settings_xml(domain, VIR_DOMAIN_XML_INACTIVE, error);
     if (!xml)
         return FALSE;
 
@@ -257,7 +257,7 @@ static void add_if_lacking(KvmDomain *domain, json_t *names)
 json_t *kvm_secure_boot_list_lacking(const GuestSettings *settings)
 {
     json_t *names = json_array();
-    g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, NULL);
+    g_autoptr(KvmConnection) connection = kvm_thread_connection(settings->libvirt_uri, NULL);
     if (!connection)
         return names;
 

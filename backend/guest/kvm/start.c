@@ -37,13 +37,35 @@ static gboolean apply_domain_xml_fixup(const KvmAction *action,
     return TRUE;
 }
 
-/* The kernel or QEMU may have changed since the VM was defined. Ignores errors, likewise. */
-static void fit_io_of_definition(const KvmAction *action)
+/* Most VMs need no change. So this function and the next two first try theirs on `trial`, the
+ * root of one kvm_domain_settings_xml(), and only then read the whole definition. */
+static void fit_cpu_of_definition(const KvmAction *action, xmlNode *trial)
 {
-    g_autoptr(KvmXml) xml = kvm_domain_xml(action->domain, KVM_XML_EDITABLE, NULL);
-    if (!kvm_tuning_find_record(kvm_xml_root(xml)))
+    static const struct {
+        gboolean (*change)(xmlNode *domain);
+        const char *what;
+    } fixups[] = {
+        {kvm_cpu_disable_svm_for_qemu64, "its CPU no longer asks for AMD's svm"},
+        {kvm_cpu_set_phys_bits, "its CPU can address its memory and devices"},
+        {kvm_pci_fit_address_width, "its CPU has the address width of this node"},
+    };
+
+    for (size_t i = 0; i < G_N_ELEMENTS(fixups); i++)
+        if (fixups[i].change(trial))
+            (void)apply_domain_xml_fixup(action, fixups[i].change, fixups[i].what);
+}
+
+/* The kernel or QEMU may have changed since the VM was defined. Ignores errors, likewise. */
+static void fit_io_of_definition(const KvmAction *action, xmlNode *trial)
+{
+    if (!kvm_tuning_find_record(trial))
         return;
-    if (!kvm_host_io_fit_definition(kvm_xml_root(xml), kvm_host_io_probe(action->connection)))
+    const KvmHostIo host = kvm_host_io_probe(action->connection);
+    if (!kvm_host_io_fit_definition(trial, host))
+        return;
+
+    g_autoptr(KvmXml) xml = kvm_domain_xml(action->domain, KVM_XML_EDITABLE, NULL);
+    if (!xml || !kvm_host_io_fit_definition(kvm_xml_root(xml), host))
         return;
 
     if (kvm_define_xml(action->connection, xml, 0))
@@ -52,14 +74,16 @@ static void fit_io_of_definition(const KvmAction *action)
 }
 
 /* Unlike the other changes of a definition, this one must succeed. */
-static gboolean withhold_discards(const KvmAction *action, GError **error)
+static gboolean withhold_discards(const KvmAction *action, xmlNode *trial, GError **error)
 {
+    if (!kvm_discard_fit(trial))
+        return TRUE;
+
     g_autoptr(KvmXml) xml = kvm_domain_xml(action->domain, KVM_XML_EDITABLE, error);
     if (!xml)
         return FALSE;
-    if (!kvm_discard_fit(kvm_xml_root(xml)))
-        return TRUE;
 
+    (void)kvm_discard_fit(kvm_xml_root(xml));
     if (!kvm_define_xml(action->connection, xml, 0))
         return kvm_fail(error, "vm %s can't be started without discard on LVM", action->name);
     return TRUE;
@@ -88,7 +112,7 @@ static gboolean fit_io_of_saved_memory(const KvmAction *action, GError **error)
  * installed. */
 gboolean kvm_start_apply_vlan_tags(const KvmAction *action, GError **error)
 {
-    g_autoptr(KvmXml) live = kvm_domain_xml(action->domain, 0, NULL);
+    g_autoptr(KvmXml) live = kvm_domain_settings_xml(action->domain, 0, NULL);
     if (!live || kvm_vlans_apply(live, error))
         return TRUE;
     (void)virDomainDestroy(action->domain);
@@ -158,7 +182,11 @@ static gboolean prepare_vlans_and_passthrough(const KvmAction *action, GError **
 gboolean kvm_start(const KvmAction *action, gboolean paused, GError **error)
 {
     g_autoptr(GError) failure = NULL;
-    if (!withhold_discards(action, error))
+    g_autoptr(KvmXml) trial =
+        kvm_domain_settings_xml(action->domain, VIR_DOMAIN_XML_INACTIVE, error);
+    if (!trial)
+        return FALSE;
+    if (!withhold_discards(action, kvm_xml_root(trial), error))
         return FALSE;
 
     gboolean saved = virDomainHasManagedSaveImage(action->domain, 0) == 1;
@@ -167,13 +195,8 @@ gboolean kvm_start(const KvmAction *action, gboolean paused, GError **error)
             return FALSE;
         job_log(action->job, "restoring the saved memory of %s", action->name);
     } else {
-        (void)apply_domain_xml_fixup(action, kvm_cpu_disable_svm_for_qemu64,
-                                     "its CPU no longer asks for AMD's svm");
-        (void)apply_domain_xml_fixup(action, kvm_cpu_set_phys_bits,
-                                     "its CPU can address its memory and devices");
-        (void)apply_domain_xml_fixup(action, kvm_pci_fit_address_width,
-                                     "its CPU has the address width of this node");
-        fit_io_of_definition(action);
+        fit_cpu_of_definition(action, kvm_xml_root(trial));
+        fit_io_of_definition(action, kvm_xml_root(trial));
         kvm_secure_boot_prepare_first_start(action->domain, action->job);
         if (!prepare_vlans_and_passthrough(action, error))
             return FALSE;

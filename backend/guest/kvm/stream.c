@@ -163,7 +163,7 @@ static GError *abort_console_stream(Console *console)
 
 static gboolean has_console(KvmDomain *domain)
 {
-    g_autoptr(KvmXml) xml = kvm_domain_xml(domain, 0, NULL);
+    g_autoptr(KvmXml) xml = kvm_domain_settings_xml(domain, 0, NULL);
     if (!xml)
         return TRUE; /* opening the console will report the error */
     const xmlNode *devices = kvm_xml_child(kvm_xml_root(xml), "devices");

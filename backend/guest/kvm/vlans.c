@@ -107,7 +107,7 @@ gboolean kvm_vlans_apply(KvmXml *live, GError **error)
 
 gboolean kvm_vlans_set_nic_tag(KvmDomain *domain, const char *mac, gint64 tag, GError **error)
 {
-    g_autoptr(KvmXml) live = kvm_domain_xml(domain, 0, error);
+    g_autoptr(KvmXml) live = kvm_domain_settings_xml(domain, 0, error);
     if (!live)
         return FALSE;
 

@@ -585,6 +585,57 @@ static void test_destroy_timeout(void)
     g_assert_true(g_str_has_suffix(error->message, reason));
 }
 
+#define RECORD_BEGIN "<gantry:snapshots xmlns:gantry='urn:gantry:snapshots:1'>"
+#define RECORD_END   "</gantry:snapshots>"
+
+static void test_settings_leave_out_snapshots(void)
+{
+    g_autoptr(KvmXml) xml = kvm_xml_parse_settings(
+        "<domain><metadata>" RECORD_BEGIN "<gantry:snapshot/>" RECORD_END "<other/></metadata>"
+        "<description>what? yes!</description><vcpu>3</vcpu></domain>",
+        NULL);
+
+    g_assert_null(kvm_edit_find_element(kvm_xml_root(xml), "metadata/snapshots"));
+    g_assert_nonnull(kvm_edit_find_element(kvm_xml_root(xml), "metadata/other"));
+    g_assert_cmpint(kvm_xml_summary(xml).vcpus, ==, 3);
+}
+
+static void test_settings_hide_nothing_else(void)
+{
+    static const char *const texts[] = {
+        "<domain><!--" RECORD_BEGIN "--><vcpu>3</vcpu><!--" RECORD_END "--></domain>",
+        "<domain><?a " RECORD_BEGIN "?><vcpu>3</vcpu><?a " RECORD_END "?></domain>",
+        "<domain><a><![CDATA[" RECORD_BEGIN "]]></a><vcpu>3</vcpu><a><![CDATA[" RECORD_END
+        "]]></a></domain>",
+        "<domain><gantry:snapshots /><vcpu>3</vcpu>" RECORD_BEGIN RECORD_END "</domain>",
+        "<domain><gantry:snapshots2 /><vcpu>3</vcpu>" RECORD_BEGIN RECORD_END "</domain>",
+        "<domain>" RECORD_BEGIN RECORD_BEGIN RECORD_END RECORD_END "<vcpu>3</vcpu></domain>",
+    };
+
+    for (size_t i = 0; i < G_N_ELEMENTS(texts); i++) {
+        g_autoptr(KvmXml) xml = kvm_xml_parse_settings(texts[i], NULL);
+        g_assert_cmpint(kvm_xml_summary(xml).vcpus, ==, 3);
+    }
+}
+
+static gpointer take_thread_connection(gpointer unused)
+{
+    return kvm_thread_connection(TEST_URI, NULL);
+}
+
+static void test_thread_connection(void)
+{
+    g_autoptr(KvmConnection) first = take_thread_connection(NULL);
+    g_autoptr(KvmConnection) second = take_thread_connection(NULL);
+    g_autoptr(KvmConnection) other =
+        g_thread_join(g_thread_new("other", take_thread_connection, NULL));
+
+    g_assert_nonnull(first);
+    g_assert_true(second == first);
+    g_assert_true(other != first);
+    g_assert_cmpint(virConnectIsAlive(other), ==, 1);
+}
+
 int main(int argc, char **argv)
 {
     g_test_init(&argc, &argv, NULL);
@@ -595,6 +646,9 @@ int main(int argc, char **argv)
     g_test_add_func("/kvm/xml/ejected", test_ejected);
     g_test_add_func("/kvm/xml/cpu-differs", test_cpu_differs);
     g_test_add_func("/kvm/xml/hostile", test_hostile_xml);
+    g_test_add_func("/kvm/xml/settings", test_settings_leave_out_snapshots);
+    g_test_add_func("/kvm/xml/settings-hide-nothing", test_settings_hide_nothing_else);
+    g_test_add_func("/kvm/thread-connection", test_thread_connection);
     g_test_add_func("/kvm/figures/rates", test_rates);
     g_test_add_func("/kvm/figures/turns", test_figures);
     g_test_add_func("/kvm/balloon-is-not-used-memory", test_balloon_is_not_used_memory);

@@ -29,7 +29,7 @@ static gboolean set_time(KvmDomain *domain, GError **error)
 
 static gboolean has_guest_agent(KvmDomain *domain)
 {
-    g_autoptr(KvmXml) xml = kvm_domain_xml(domain, 0, NULL);
+    g_autoptr(KvmXml) xml = kvm_domain_settings_xml(domain, 0, NULL);
     return xml && kvm_xml_summary(xml).agent;
 }
 

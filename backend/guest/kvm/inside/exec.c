@@ -56,31 +56,10 @@ json_t *kvm_run_agent_command(KvmDomain *domain, const char *command, json_t *ar
     return json_incref(result);
 }
 
-/* Returns a new reference. Connecting costs many times as much as a ping. */
-static KvmConnection *get_shared_connection(const char *uri, GError **error)
-{
-    static GMutex lock;
-    static KvmConnection *shared;
-    static const char *shared_uri;
-    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&lock);
-
-    if (!shared || !g_str_equal(uri, shared_uri) || virConnectIsAlive(shared) != 1) {
-        kvm_disconnect(shared);
-        shared = kvm_connect(uri, error);
-        shared_uri = g_intern_string(uri);
-    }
-    if (shared)
-        (void)virConnectRef(shared);
-    return shared;
-}
-
 json_t *kvm_guest_agent_call(const GuestSettings *settings, const char *native,
                              const char *command, const json_t *arguments, GError **error)
 {
-    g_autoptr(KvmConnection) connection = get_shared_connection(settings->libvirt_uri, error);
-    if (!connection)
-        return NULL;
-    g_autoptr(KvmDomain) domain = kvm_domain_find(connection, native, error);
+    g_autoptr(KvmDomain) domain = kvm_domain_open(settings, native, error);
     if (!domain)
         return NULL;
 
@@ -93,10 +72,7 @@ json_t *kvm_guest_agent_call(const GuestSettings *settings, const char *native,
 gboolean kvm_ping_guest_agent(const GuestSettings *settings, const char *native,
                               gboolean *answers, GError **error)
 {
-    g_autoptr(KvmConnection) connection = get_shared_connection(settings->libvirt_uri, error);
-    if (!connection)
-        return FALSE;
-    g_autoptr(KvmDomain) domain = kvm_domain_find(connection, native, error);
+    g_autoptr(KvmDomain) domain = kvm_domain_open(settings, native, error);
     if (!domain)
         return FALSE;
 
@@ -217,7 +193,7 @@ gboolean kvm_exec_via_guest_agent(KvmDomain *domain, const GuestStreamRequest *r
     const gint64 timeout = request->timeout;
     gint64 deadline = g_get_monotonic_time() + timeout * G_USEC_PER_SEC;
 
-    g_autoptr(KvmXml) xml = kvm_domain_xml(domain, 0, error);
+    g_autoptr(KvmXml) xml = kvm_domain_settings_xml(domain, 0, error);
     if (!xml)
         return FALSE;
     if (!kvm_xml_summary(xml).agent)

@@ -298,7 +298,7 @@ gboolean kvm_migration_check(const GuestSettings *settings, const MigrationOffer
                              MigrationVerdict *verdict, GError **error)
 {
     const char *text = offer->live ? offer->live : offer->definition;
-    g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
+    g_autoptr(KvmConnection) connection = kvm_thread_connection(settings->libvirt_uri, error);
     if (!connection)
         return FALSE;
     g_autoptr(KvmXml) xml = kvm_xml_parse(text, strlen(text), error);

@@ -98,7 +98,7 @@ char *kvm_host_uuid(KvmConnection *connection)
 static gboolean get_qemu_user(const GuestSettings *settings, uid_t *uid, gid_t *gid,
                               GError **error)
 {
-    g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
+    g_autoptr(KvmConnection) connection = kvm_thread_connection(settings->libvirt_uri, error);
     if (!connection)
         return FALSE;
     g_autofree char *text = virConnectGetCapabilities(connection);
@@ -262,7 +262,7 @@ static gboolean define_domain(const GuestSettings *settings, const char *native,
                               const char *definition, gboolean autostart, GError **error)
 {
     GuestPresence presence;
-    g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
+    g_autoptr(KvmConnection) connection = kvm_thread_connection(settings->libvirt_uri, error);
     if (!connection || !kvm_migration_query_domain_state(connection, native, &presence, error))
         return FALSE;
 
@@ -307,14 +307,14 @@ static gboolean is_nvram_or_tpm_file(const char *definition, const char *path)
 static gboolean query_guest_presence(const GuestSettings *settings, const char *native,
                                      GuestPresence *presence, GError **error)
 {
-    g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
+    g_autoptr(KvmConnection) connection = kvm_thread_connection(settings->libvirt_uri, error);
     return connection && kvm_migration_query_domain_state(connection, native, presence, error);
 }
 
 static gboolean remove_domain(const GuestSettings *settings, const char *native, const Job *job,
                               GError **error)
 {
-    g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
+    g_autoptr(KvmConnection) connection = kvm_thread_connection(settings->libvirt_uri, error);
     if (!connection || !destroy_and_undefine(connection, native, error))
         return FALSE;
     /* Sync, or after a power loss the VM could be defined on both nodes. */

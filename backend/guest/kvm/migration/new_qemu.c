@@ -93,7 +93,7 @@ gboolean kvm_new_qemu_examine_vms(const GuestSettings *settings, int major, json
     if (qemu < NEW_QEMU)
         return TRUE;
 
-    g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, error);
+    g_autoptr(KvmConnection) connection = kvm_thread_connection(settings->libvirt_uri, error);
     if (!connection)
         return FALSE;
 

@@ -23,7 +23,7 @@ static gboolean read_settings(KvmDomain *domain, GuestBalloon *balloon, GError *
     g_autoptr(GuestSpec) saved = kvm_domain_spec(domain, TRUE, error);
     if (!saved)
         return FALSE;
-    g_autoptr(KvmXml) xml = kvm_domain_xml(domain, 0, error);
+    g_autoptr(KvmXml) xml = kvm_domain_settings_xml(domain, 0, error);
     if (!xml)
         return FALSE;
 

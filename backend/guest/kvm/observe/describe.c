@@ -153,11 +153,13 @@ json_t *kvm_describe(const GuestSettings *settings, const char *native, GError *
     g_autoptr(GuestSummary) summary = kvm_summary_read(domain, error);
     if (!summary)
         return NULL;
-    g_autoptr(KvmXml) xml = kvm_domain_xml(domain, 0, error);
+
+    gboolean active = virDomainIsActive(domain) == 1;
+    g_autoptr(KvmXml) xml =
+        kvm_domain_settings_xml(domain, active ? 0 : VIR_DOMAIN_XML_INACTIVE, error);
     if (!xml)
         return NULL;
 
-    gboolean active = virDomainIsActive(domain) == 1;
     json_t *object = kvm_xml_describe_hardware(xml);
     add_summary_to_json(object, summary);
     wire_set_boolean(object, "managed_save", virDomainHasManagedSaveImage(domain, 0) == 1);
@@ -187,7 +189,7 @@ json_t *kvm_describe(const GuestSettings *settings, const char *native, GError *
 
 static gboolean has_deprecated_machine(KvmDomain *domain, const KvmXml *capabilities)
 {
-    g_autoptr(KvmXml) xml = kvm_domain_xml(domain, VIR_DOMAIN_XML_INACTIVE, NULL);
+    g_autoptr(KvmXml) xml = kvm_domain_settings_xml(domain, VIR_DOMAIN_XML_INACTIVE, NULL);
     const char *type =
         xml ? kvm_xml_attribute_at(kvm_xml_root(xml), "os/type", "machine") : NULL;
     if (!type)
@@ -203,7 +205,7 @@ static gboolean has_deprecated_machine(KvmDomain *domain, const KvmXml *capabili
 json_t *kvm_list_deprecated_machines(const GuestSettings *settings)
 {
     json_t *names = json_array();
-    g_autoptr(KvmConnection) connection = kvm_connect(settings->libvirt_uri, NULL);
+    g_autoptr(KvmConnection) connection = kvm_thread_connection(settings->libvirt_uri, NULL);
     if (!connection)
         return names;
 

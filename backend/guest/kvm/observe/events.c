@@ -250,6 +250,8 @@ static gpointer event_thread(gpointer unused)
     return NULL;
 }
 
+static gboolean is_running; /* atomic */
+
 static gboolean start_thread(void)
 {
     struct epoll_event event = {.events = EPOLLIN, .data.u32 = TIMER_KEY};
@@ -267,13 +269,19 @@ static gboolean start_thread(void)
     return TRUE;
 }
 
+gboolean kvm_events_are_running(void)
+{
+    return g_atomic_int_get(&is_running);
+}
+
 gboolean kvm_events_start(void)
 {
     static gsize once;
-    enum { GOOD = 1, BAD = 2 };
-    if (g_once_init_enter(&once))
-        g_once_init_leave(&once, start_thread() ? GOOD : BAD);
-    return once == GOOD;
+    if (g_once_init_enter(&once)) {
+        g_atomic_int_set(&is_running, start_thread());
+        g_once_init_leave(&once, 1);
+    }
+    return kvm_events_are_running();
 }
 
 static void on_flush(int timer, void *done)

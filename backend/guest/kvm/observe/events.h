@@ -11,5 +11,6 @@
 /* Starts libvirt's event loop. Call before the first libvirt connection; later calls do
  * nothing. Returns FALSE if file descriptors are exhausted; no events are then delivered. */
 gboolean kvm_events_start(void);
+gboolean kvm_events_are_running(void);
 /* Returns when the callbacks have run for all events that libvirt's client has received. */
 void kvm_events_flush(void);

@@ -131,7 +131,7 @@ gboolean kvm_read_network_disks(const GuestSettings *settings, const char *nativ
     if (!domain)
         return FALSE;
 
-    g_autoptr(KvmXml) xml = kvm_domain_xml(domain, 0, error);
+    g_autoptr(KvmXml) xml = kvm_domain_settings_xml(domain, 0, error);
     if (!xml)
         return FALSE;
 

@@ -204,9 +204,10 @@ gint64 kvm_pid_read(const char *name)
     return pid ? pid : read_pid_file(escaped);
 }
 
-static gboolean has_pending_changes(KvmDomain *domain, const KvmXml *live)
+static gboolean has_pending_changes(KvmDomain *domain, const KvmXml *live,
+                                    const char *definition)
 {
-    g_autoptr(KvmXml) saved = kvm_domain_xml(domain, VIR_DOMAIN_XML_INACTIVE, NULL);
+    g_autoptr(KvmXml) saved = kvm_xml_parse_settings(definition, NULL);
     if (!saved)
         return FALSE;
     if (kvm_xml_differ(live, saved))
@@ -214,7 +215,8 @@ static gboolean has_pending_changes(KvmDomain *domain, const KvmXml *live)
 
     if (!kvm_xml_has_exact_cpu_model(saved))
         return FALSE;
-    g_autoptr(KvmXml) migratable = kvm_domain_xml(domain, VIR_DOMAIN_XML_MIGRATABLE, NULL);
+    g_autoptr(KvmXml) migratable =
+        kvm_domain_settings_xml(domain, VIR_DOMAIN_XML_MIGRATABLE, NULL);
     return migratable && kvm_xml_cpu_differs(migratable, saved);
 }
 
@@ -228,12 +230,8 @@ static gboolean has_balloon_min(const char *definition)
     return spec && spec->balloon_min;
 }
 
-static void read_saved_definition(KvmDomain *domain, GuestSummary *summary)
+static void summarize_saved_definition(GuestSummary *summary, const char *text)
 {
-    g_autofree char *text = virDomainGetXMLDesc(domain, VIR_DOMAIN_XML_INACTIVE);
-    if (!text)
-        return;
-
     summary->definition = guest_definition_hash(text, strlen(text));
     summary->check = health_check_find(text, guest_driver_kvm.read_spec);
     summary->balloons = has_balloon_min(text);
@@ -244,16 +242,22 @@ GuestSummary *kvm_summary_read(KvmDomain *domain, GError **error)
     DomainStatus status = {0};
     char native[VIR_UUID_STRING_BUFLEN];
     int autostart = 0;
-    g_autoptr(KvmXml) xml = kvm_domain_xml(domain, 0, error);
-    if (!xml)
-        return NULL;
     if (virDomainGetUUIDString(domain, native) < 0)
+        return NULL;
+
+    g_autofree char *saved = kvm_domain_xml_text(domain, VIR_DOMAIN_XML_INACTIVE, error);
+    if (!saved)
         return NULL;
     if (!read_status(domain, &status, error))
         return NULL;
 
     gboolean persistent = virDomainIsPersistent(domain) == 1;
     gboolean active = virDomainIsActive(domain) == 1;
+    g_autoptr(KvmXml) xml = active ? kvm_domain_settings_xml(domain, 0, error)
+                                   : kvm_xml_parse_settings(saved, error);
+    if (!xml)
+        return NULL;
+
     if (persistent)
         (void)virDomainGetAutostart(domain, &autostart);
 
@@ -270,9 +274,9 @@ GuestSummary *kvm_summary_read(KvmDomain *domain, GError **error)
     summary->agent = active && brief.agent;
     summary->autostart = autostart;
     summary->persistent = persistent;
-    summary->pending = active && persistent && has_pending_changes(domain, xml);
+    summary->pending = active && persistent && has_pending_changes(domain, xml, saved);
     if (persistent)
-        read_saved_definition(domain, summary);
+        summarize_saved_definition(summary, saved);
     if (active) {
         summary->pid = (int)kvm_pid_read(summary->name);
         summary->started = summary->pid ? process_start_time(summary->pid) : 0;

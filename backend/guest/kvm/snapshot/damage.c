@@ -4,6 +4,8 @@
 #include "backend/guest/kvm/snapshot/snapshots.h"
 #include "backend/guest/kvm/spec/discard.h"
 
+#include <string.h>
+
 static gboolean is_marked(const xmlNode *entry)
 {
     return kvm_xml_attribute(entry, KVM_SNAPSHOT_DAMAGED) != NULL;
@@ -35,7 +37,7 @@ static gboolean is_exposed(KvmDomain *domain, KvmXml *saved)
     if (virDomainIsActive(domain) != 1)
         return FALSE;
 
-    g_autoptr(KvmXml) live = kvm_domain_xml(domain, 0, NULL);
+    g_autoptr(KvmXml) live = kvm_domain_settings_xml(domain, 0, NULL);
     return has_run_exposed(kvm_xml_root(live), saved);
 }
 
@@ -62,13 +64,23 @@ void kvm_damage_mark_record(KvmDomain *domain, xmlNode *record)
     if (!has_unmarked_image(record))
         return;
 
-    g_autoptr(KvmXml) saved = kvm_domain_xml(domain, VIR_DOMAIN_XML_INACTIVE, NULL);
+    g_autoptr(KvmXml) saved = kvm_domain_settings_xml(domain, VIR_DOMAIN_XML_INACTIVE, NULL);
     if (is_exposed(domain, saved))
         mark_up_to(record, NULL);
 }
 
+/* Every change asks, and the record costs several times as much as the definition's text. */
+static gboolean may_have_marks(KvmDomain *domain)
+{
+    g_autofree char *text = kvm_domain_xml_text(domain, VIR_DOMAIN_XML_INACTIVE, NULL);
+    return !text || strstr(text, KVM_SNAPSHOT_DAMAGED "=") || strstr(text, "type=\"block\"");
+}
+
 gboolean kvm_damage_carry_marks(KvmDomain *domain, xmlNode *next)
 {
+    if (!may_have_marks(domain))
+        return FALSE;
+
     g_autoptr(KvmXml) record = kvm_snapshots_load(domain, NULL);
     gboolean changed = FALSE;
 
@@ -94,13 +106,15 @@ static void mark_and_define(const KvmAction *action, KvmXml *saved)
 
 void kvm_damage_store_marks(const KvmAction *action)
 {
-    g_autoptr(KvmXml) saved = kvm_domain_xml(action->domain, KVM_XML_EDITABLE, NULL);
-    if (!kvm_disks_have_lvm_image(kvm_xml_root(saved)))
+    g_autoptr(KvmXml) settings =
+        kvm_domain_settings_xml(action->domain, VIR_DOMAIN_XML_INACTIVE, NULL);
+    if (!kvm_disks_have_lvm_image(kvm_xml_root(settings)))
         return;
     if (virDomainIsPersistent(action->domain) != 1)
         return;
 
-    if (is_exposed(action->domain, saved))
+    g_autoptr(KvmXml) saved = kvm_domain_xml(action->domain, KVM_XML_EDITABLE, NULL);
+    if (saved && is_exposed(action->domain, saved))
         mark_and_define(action, saved);
 }
 

@@ -54,7 +54,8 @@ static gboolean prepare_disk(const KvmAction *action, const xmlNode *disk, GErro
 
 gboolean kvm_lvm_prepare_start(const KvmAction *action, GError **error)
 {
-    g_autoptr(KvmXml) xml = kvm_domain_xml(action->domain, VIR_DOMAIN_XML_INACTIVE, error);
+    g_autoptr(KvmXml) xml =
+        kvm_domain_settings_xml(action->domain, VIR_DOMAIN_XML_INACTIVE, error);
     if (!xml)
         return FALSE;
 
@@ -86,7 +87,7 @@ static gboolean extend_disk(const KvmAction *action, const xmlNode *disk, GError
 
 void kvm_lvm_prepare_resume(const KvmAction *action)
 {
-    g_autoptr(KvmXml) live = kvm_domain_xml(action->domain, 0, NULL);
+    g_autoptr(KvmXml) live = kvm_domain_settings_xml(action->domain, 0, NULL);
     XML_EACH (disk, kvm_xml_root(live), "devices/disk") {
         g_autoptr(GError) failure = NULL;
         if (is_written_image(disk) && !extend_disk(action, disk, &failure))
@@ -190,7 +191,7 @@ static gboolean reopen_without_discard(KvmDomain *domain, const char *alias, GEr
 
 gboolean kvm_lvm_stop_discard(KvmDomain *domain, const char *target, GError **error)
 {
-    g_autoptr(KvmXml) live = kvm_domain_xml(domain, 0, error);
+    g_autoptr(KvmXml) live = kvm_domain_settings_xml(domain, 0, error);
     if (!live)
         return FALSE;
 

@@ -107,7 +107,7 @@ static const KvmSnapshotDisk *find_disk(const GPtrArray *disks, const VolumeLoca
 static gboolean read_live_xml(const KvmAction *action, KvmXml **live, GError **error)
 {
     return virDomainIsActive(action->domain) != 1 ||
-           (*live = kvm_domain_xml(action->domain, 0, error)) != NULL;
+           (*live = kvm_domain_settings_xml(action->domain, 0, error)) != NULL;
 }
 
 gboolean snapshot_op_open_disks(SnapshotOp *work, GError **error)
@@ -549,7 +549,8 @@ gboolean kvm_action_snapshot(const KvmAction *action, GError **error)
                          "or take the snapshot without memory",
                          action->name);
 
-    g_autoptr(KvmXml) saved = kvm_domain_xml(action->domain, VIR_DOMAIN_XML_INACTIVE, error);
+    g_autoptr(KvmXml) saved =
+        kvm_domain_settings_xml(action->domain, VIR_DOMAIN_XML_INACTIVE, error);
     if (!saved)
         return FALSE;
     work.disks = kvm_snapshot_list_disks(action, saved, live, error);

@@ -8,6 +8,8 @@
 #include "backend/storage/handle.h"
 #include "backend/wire/message.h"
 
+#include <string.h>
+
 #define URI "urn:gantry:snapshots:1"
 
 /* ---- the snapshot record ---- */
@@ -116,6 +118,11 @@ GPtrArray *kvm_snapshots_list_state_files(KvmDomain *domain)
 
 char *kvm_find_pending_rollback(KvmDomain *domain)
 {
+    /* Each start asks, and the record costs several times as much as the definition's text. */
+    g_autofree char *text = kvm_domain_xml_text(domain, VIR_DOMAIN_XML_INACTIVE, NULL);
+    if (text && !strstr(text, "rolling-back"))
+        return NULL;
+
     g_autoptr(KvmXml) record = kvm_snapshots_load(domain, NULL);
     return g_strdup(
         kvm_xml_attribute_at(kvm_xml_root(record), "snapshot[@state=rolling-back]", "name"));

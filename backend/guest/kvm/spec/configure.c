@@ -28,9 +28,10 @@ GuestSpec *kvm_domain_spec(KvmDomain *domain, gboolean saved, GError **error)
  * vendor. */
 static void read_running_cpu_type(KvmDomain *domain, GuestSpec *spec, const GuestSpec *next)
 {
-    g_autoptr(KvmXml) xml = g_strcmp0(spec->cpu, next->cpu) != 0
-                                ? kvm_domain_xml(domain, VIR_DOMAIN_XML_MIGRATABLE, NULL)
-                                : NULL;
+    g_autoptr(KvmXml) xml =
+        g_strcmp0(spec->cpu, next->cpu) != 0
+            ? kvm_domain_settings_xml(domain, VIR_DOMAIN_XML_MIGRATABLE, NULL)
+            : NULL;
     if (xml && g_strcmp0(next->cpu, "host-model") == 0 &&
         kvm_edit_find_element(kvm_xml_root(xml), "cpu/vendor"))
         spec->cpu = "host-model";
@@ -85,7 +86,7 @@ static void read_running_balloon_min(GuestSpec *spec, const GuestSpec *next)
     if (!next->balloon_min)
         return;
 
-    g_autoptr(KvmXml) xml = kvm_xml_parse(spec->definition, strlen(spec->definition), NULL);
+    g_autoptr(KvmXml) xml = kvm_xml_parse_settings(spec->definition, NULL);
     if (xml && kvm_balloon_deflates(xml))
         GUEST_SET(spec, balloon_min, next->balloon_min);
 }
@@ -97,7 +98,7 @@ static void read_running_discard(const GuestSpec *spec, GuestDiskSpec *disk,
     if (disk->address.kind != STORAGE_AT_BLOCK || disk->address.format != STORAGE_QCOW2)
         return;
 
-    g_autoptr(KvmXml) xml = kvm_xml_parse_with_any_root(spec->definition);
+    g_autoptr(KvmXml) xml = kvm_xml_parse_settings(spec->definition, NULL);
     const xmlNode *element = kvm_disk_find(xml, disk->name);
     if (!kvm_disk_is_lvm_image(element))
         return;
@@ -193,7 +194,7 @@ gboolean kvm_change_definition(const GuestSettings *settings, const char *native
         return FALSE;
 
     g_autofree char *before = kvm_edit_serialize_xml(xml);
-    g_autoptr(KvmXml) unchanged = xmlCopyDoc(xml, 1);
+    g_autoptr(KvmXml) unchanged = kvm_xml_parse_settings(now->definition, NULL);
     kvm_spec_write(xml, old, spec);
     kvm_host_io_set_sector_sizes(xml, unchanged, job);
     g_autofree char *text = kvm_edit_serialize_xml(xml);
@@ -237,7 +238,7 @@ static void strip_secrets(xmlNode *node)
 
 char *kvm_redact_definition(const char *definition)
 {
-    g_autoptr(KvmXml) xml = kvm_xml_parse(definition, strlen(definition), NULL);
+    g_autoptr(KvmXml) xml = kvm_xml_parse_settings(definition, NULL);
     xmlChar *dumped = NULL;
     int size = 0;
     if (!xml)

@@ -91,7 +91,7 @@ static gboolean ensure_iothread(const Hotplug *work, xmlNode *live, xmlNode *dis
 
 static gboolean plug_device(const Hotplug *work, DeviceRef part, GError **error)
 {
-    g_autoptr(KvmXml) live = kvm_domain_xml(work->domain, 0, error);
+    g_autoptr(KvmXml) live = kvm_domain_settings_xml(work->domain, 0, error);
     xmlNode *element = find_device(work->saved, part);
     static const char scsi[] = "devices/controller[@type=scsi]";
     if (!live || !element || find_device(live, part))
@@ -151,7 +151,7 @@ static gboolean unplug_device(const Hotplug *work, DeviceRef part, GError **erro
     Waiter waiter = waiter_with_retry_timeout(
         work->job, part.kind == NIC ? NIC_SECONDS : DISK_SECONDS, POLL_US);
     for (gboolean asked = FALSE; job_may_continue(work->job, error); asked = TRUE) {
-        g_autoptr(KvmXml) live = kvm_domain_xml(work->domain, 0, error);
+        g_autoptr(KvmXml) live = kvm_domain_settings_xml(work->domain, 0, error);
         xmlNode *element = find_device(live, part);
         if (!element || virDomainIsActive(work->domain) == 0)
             return live != NULL;
@@ -185,7 +185,7 @@ static void set_tray_open(const Hotplug *work, const char *alias, gboolean open)
 /* The guest may lock the tray. Forcing it open loses nothing, since a CD is read-only. */
 static gboolean change_medium(const Hotplug *work, const GuestDiskSpec *drive, GError **error)
 {
-    g_autoptr(KvmXml) live = kvm_domain_xml(work->domain, 0, error);
+    g_autoptr(KvmXml) live = kvm_domain_settings_xml(work->domain, 0, error);
     /* Find the cloud-init seed by alias: a pending chipset change may have renamed its
      * drive. */
     xmlNode *element = live && drive->seed
@@ -237,7 +237,7 @@ static gboolean update_nic_rate(const Hotplug *work, const GuestNicSpec *old,
     if (old->rate == nic->rate)
         return TRUE;
 
-    g_autoptr(KvmXml) live = kvm_domain_xml(work->domain, 0, error);
+    g_autoptr(KvmXml) live = kvm_domain_settings_xml(work->domain, 0, error);
     if (!live)
         return FALSE;
     if (!kvm_xml_child(find_device(live, (DeviceRef){NIC, old->mac}), "target"))
@@ -262,7 +262,7 @@ static void update_nic(const Hotplug *work, const GuestNicSpec *old, const Guest
     g_autoptr(GuestSpec) values = guest_spec_new(GUEST_KIND_VM);
     for (size_t i = 0; i < G_N_ELEMENTS(fields); i++) {
         g_autoptr(KvmXml) live = guest_field_differs(&fields[i], old, nic)
-                                     ? kvm_domain_xml(work->domain, 0, NULL)
+                                     ? kvm_domain_settings_xml(work->domain, 0, NULL)
                                      : NULL;
         xmlNode *element = find_device(live, (DeviceRef){NIC, old->mac});
         GuestNicSpec step = *old;
@@ -319,7 +319,7 @@ static gboolean change_nic(const Hotplug *work, const GuestNicSpec *old,
         return FALSE;
 
     update_nic(work, old, nic);
-    g_autoptr(KvmXml) live = moves ? kvm_domain_xml(work->domain, 0, NULL) : NULL;
+    g_autoptr(KvmXml) live = moves ? kvm_domain_settings_xml(work->domain, 0, NULL) : NULL;
     if (!live || kvm_xml_child(find_device(live, (DeviceRef){NIC, old->mac}), "vlan") ||
         kvm_xml_child(find_device(work->saved, (DeviceRef){NIC, nic->mac}), "vlan"))
         return TRUE;
@@ -534,7 +534,7 @@ gboolean kvm_hotplug(const GuestSettings *settings, const char *native, const Gu
     g_autoptr(KvmDomain) domain = kvm_domain_open(settings, native, error);
     if (!domain || virDomainIsActive(domain) != 1)
         return domain != NULL;
-    g_autoptr(KvmXml) saved = kvm_domain_xml(domain, VIR_DOMAIN_XML_INACTIVE, error);
+    g_autoptr(KvmXml) saved = kvm_domain_settings_xml(domain, VIR_DOMAIN_XML_INACTIVE, error);
     if (!saved)
         return FALSE;
     if (virDomainIsPersistent(domain) != 1) {

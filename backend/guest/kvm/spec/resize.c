@@ -123,7 +123,7 @@ static gboolean remove_dimm(KvmDomain *domain, xmlNode *dimm, const Job *job, GE
  * smaller DIMM is added beforehand, so the guest never has less than `wanted`. */
 static gboolean resize_memory(KvmDomain *domain, gint64 wanted, const Job *job, GError **error)
 {
-    g_autoptr(KvmXml) xml = kvm_domain_xml(domain, 0, error);
+    g_autoptr(KvmXml) xml = kvm_domain_settings_xml(domain, 0, error);
     gint64 kept = get_memory_bytes(domain);
     if (!xml || kept == wanted)
         return xml != NULL;

@@ -605,7 +605,7 @@ GuestSpec *kvm_spec_read(const KvmXml *xml)
 
 GuestSpec *kvm_spec_parse(const char *definition, GError **error)
 {
-    g_autoptr(KvmXml) xml = kvm_xml_parse(definition, strlen(definition), error);
+    g_autoptr(KvmXml) xml = kvm_xml_parse_settings(definition, error);
     GuestSpec *spec = xml ? kvm_spec_read(xml) : NULL;
     if (spec)
         spec->definition = guest_spec_strdup(spec, definition);

@@ -26,6 +26,45 @@ KvmXml *kvm_xml_parse(const char *text, size_t length, GError **error)
     return xml;
 }
 
+/* Whether it has a comment, a CDATA section or a processing instruction. */
+static gboolean has_declaration(const char *text)
+{
+    for (const char *at = text; (at = strpbrk(at, "!?")); at++)
+        if (at > text && at[-1] == '<')
+            return TRUE;
+    return FALSE;
+}
+
+/* Finds the snapshots' record by its text. Without declarations every '<' begins a tag, so the
+ * only two tags of this name belong together. */
+static gboolean find_snapshots_record(const char *text, const char **begin, const char **end)
+{
+    static const char start_tag[] = "<gantry:snapshots", end_tag[] = "</gantry:snapshots>";
+    const char *first = strstr(text, start_tag);
+    if (!first || first[strlen(start_tag)] != ' ' || strstr(first + 1, start_tag))
+        return FALSE;
+
+    const char *last = strstr(first, end_tag);
+    if (!last || has_declaration(text))
+        return FALSE;
+
+    *begin = first;
+    *end = last + strlen(end_tag);
+    return TRUE;
+}
+
+KvmXml *kvm_xml_parse_settings(const char *text, GError **error)
+{
+    const size_t length = strlen(text);
+    const char *begin, *end;
+    if (length > KVM_XML_MAX || !find_snapshots_record(text, &begin, &end))
+        return kvm_xml_parse(text, length, error);
+
+    g_autoptr(GString) rest = g_string_new_len(text, begin - text);
+    g_string_append(rest, end);
+    return kvm_xml_parse(rest->str, rest->len, error);
+}
+
 KvmXml *kvm_xml_parse_with_any_root(const char *text)
 {
     return text && strlen(text) <= KVM_XML_MAX

@@ -18,6 +18,9 @@ typedef xmlDoc KvmXml;
 
 /* Fails with WIRE_ERROR_PARSE if the text is not a domain's XML. */
 KvmXml *kvm_xml_parse(const char *text, size_t length, GError **error);
+/* Like kvm_xml_parse(), but may leave out the snapshots' record, which has a whole definition
+ * for each snapshot. The result must never be defined. */
+KvmXml *kvm_xml_parse_settings(const char *text, GError **error);
 /* Parses any other libvirt document. Returns NULL if the text is NULL, too long or not XML. */
 KvmXml *kvm_xml_parse_with_any_root(const char *text);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(KvmXml, xmlFreeDoc)
