@@ -294,6 +294,7 @@ static const WireParameter export_parameters[] = {
             .help = "go on with the search whose reply had this")
 #define LISTING_RESULT                                                                         \
     RETURNS(FIELD("total", INTEGER, "the number of files in the directory"),                   \
+            FIELD("directory", BOOLEAN, "the path is a directory, and these are its entries"), \
             FIELD("waiting", BOOLEAN, "a VM's disks are still being opened: call again"),      \
             FIELD("cursor", STRING, "the search is not complete: call again with this"),       \
             FIELD("percent", INTEGER, "how much of it is done, if that is known"),             \
@@ -438,7 +439,9 @@ const WireMethod wire_methods_backup[] = {
                  FIELD("hint", TEXT, "advice if the list is empty")),
          LISTS({"backups", "backup", backup_fields})),
     TASK_COMMAND("backup.restore", ADMIN, restore_parameters,
-                 "restores a backup, by default as a new guest"),
+                 "restores a backup, by default as a new guest",
+                 RETURNS(FIELD("guest", STRING, "the restored guest, as vm/100"),
+                         FIELD("name", STRING, "its name"))),
     TASK_ROW("backup.restore_plan", ADMIN, restore_parameters,
              "lists what backup.restore would change, keep or leave out"),
     TASK_COMMAND(

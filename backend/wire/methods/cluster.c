@@ -126,7 +126,17 @@ FIELDS(store_report_fields, FIELD("state", TEXT, "working, or why the store is n
        FIELD("voting", BOOLEAN, "in a row of nodes: it counts towards the store's majority"));
 
 FIELDS(quorum_device_status_fields, FIELD("host", TEXT, "the quorum device"),
-       FIELD("voting", BOOLEAN, "it votes"));
+       FIELD("voting", BOOLEAN, "it votes"), FIELD("votes", INTEGER, "how many votes it has"),
+       FIELD("algorithm", STRING, "ffsplit or lms"),
+       FIELD("state", STRING, "of its connection, in corosync's words"),
+       FIELD("tls", TEXT, "whether that is encrypted, in corosync's words"));
+
+FIELDS(link_fields, FIELD("node", TEXT, "the node at the other end"),
+       FIELD("link", INTEGER, "the link's number"),
+       FIELD("address", STRING, "that node's address on it"),
+       FIELD("state", TEXT, "connected or down"),
+       FIELD("latency_ms", NUMBER, "its latency, while it is connected"),
+       FIELD("lost", INTEGER, "how often it went down"));
 
 FIELDS(ring_statistics_fields, FIELD("token_timeout_ms", INTEGER, "the token's timeout"),
        FIELD("lost_tokens", INTEGER, "tokens lost since corosync started"),
@@ -161,11 +171,11 @@ const WireMethod wire_methods_cluster[] = {
                  FIELD("quorum", INTEGER, "the votes needed for quorum"),
                  FIELD("config_version", INTEGER, "of corosync.conf"),
                  FIELD("ring", STRING, "corosync's ring ID"),
-                 FIELD("links", JSON, "this node's links to the others"),
+
                  FIELD("settings", JSON, "as in cluster.settings"),
                  FIELD("unreachable_addresses", JSON,
                        "addresses of this node that no link can use, with the reasons")),
-         LISTS({"nodes", "member", member_fields},
+         LISTS({"nodes", "member", member_fields}, {"links", "cluster_link", link_fields},
                {"store", "store_report", store_report_fields, .single = true},
                {"device", "quorum_device_status", quorum_device_status_fields, .single = true},
                {"ring_statistics", "ring_statistics", ring_statistics_fields, .single = true},

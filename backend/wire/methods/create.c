@@ -203,8 +203,11 @@ const WireMethod wire_methods_create[] = {
                  FIELD("fields", JSON, "the values for the next start"),
                  FIELD("pending", JSON, "the running values that still differ"))),
     READ("guest.spec", spec_parameters, "a guest's whole description, with its disks and NICs",
-         "type, digest, spec (effective from the next start) and running (while it runs); for "
-         "another node's guest only type, spec and node"),
+         "the members below; for another node's guest only type, spec and node",
+         RETURNS(FIELD("type", TEXT, "vm or ct"), FIELD("digest", STRING, "for guest.change"),
+                 FIELD("spec", JSON, "effective from the next start"),
+                 FIELD("running", JSON, "the spec in effect, while it runs"),
+                 FIELD("node", STRING, "its node, if that is another"))),
     TASK_COMMAND("guest.change", OPERATOR, change_parameters,
                  "changes a guest to match a spec, all or nothing; operators may change only "
                  "tags, notes, pool, start at boot and CDs"),
@@ -232,7 +235,8 @@ const WireMethod wire_methods_create[] = {
                  "changes one disk of a VM; limits apply at once, the rest at its next start"),
     TASK_ROW("guest.tune", ADMIN, tune_parameters,
              "gives a VM the fastest settings that its node supports, or an application the "
-             "surroundings of a new one, from its next start on"),
+             "surroundings of a new one, from its next start on",
+             RETURNS(FIELD("changes", JSON, "the settings that change"))),
     TASK_COMMAND(
         "guest.enroll_keys", ADMIN,
         PARAMETERS(GUEST, {"bitlocker_suspended", WIRE_TYPE_BOOLEAN, false,

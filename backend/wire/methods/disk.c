@@ -94,7 +94,7 @@ const WireMethod wire_methods_disk[] = {
          "disks, and offers: suggested values for the disk methods' parameters",
          LISTS({"disks", "guest_disk", guest_disk_fields})),
     READ("guest.unused", PARAMETERS(GUEST), "the volumes that were detached from a guest",
-         "unused: each volume by its name (unused0)"),
+         "unused", RETURNS(FIELD("unused", JSON, "each volume by its name, such as unused0"))),
     TASK_COMMAND("guest.disk_add", ADMIN, add_parameters,
                  "adds a new disk to a guest, even while it runs"),
     TASK_COMMAND("guest.disk_import", ADMIN, import_parameters,

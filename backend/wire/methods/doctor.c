@@ -100,7 +100,7 @@ const WireMethod wire_methods_doctor[] = {
          LISTS({"problems", "problem", problem_fields})),
     READ("doctor.guest", PARAMETERS(GUEST),
          "a guest's disks, NICs and devices whose file, bridge or source this node lacks",
-         "missing: their names"),
+         "missing", RETURNS(FIELD("missing", STRINGS, "their names"))),
     READ_STORE("doctor.accepted", NULL, "the findings that are accepted",
                "accepted: finding, severity, reason, by, since and until",
                LISTS({"accepted", "accepted", accepted_fields})),

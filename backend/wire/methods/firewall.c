@@ -136,34 +136,103 @@ static const WireParameter trace_parameters[] = {
     ROW("trial", WIRE_TYPE_STRING, false, 1, 64,                                               \
         .help = "the change's identifier" BY_DEFAULT("the one awaiting confirmation"))
 
-#define RESULT                                  "target; warnings; trial, if the change is undone unless it is confirmed"
-#define FIREWALL_CHANGE(name, parameters, help) STORED(name, ADMIN, parameters, help, RESULT)
+FIELDS(rule_fields, FIELD("pos", INTEGER, "its position, from 0"),
+       FIELD("rule", TEXT, "its line, without the comment"),
+       FIELD("enabled", BOOLEAN, "it is switched on"), FIELD("comment", STRING, "its comment"),
+       FIELD("problem", STRING, "why it is not in force"),
+       FIELD("note", STRING, "what it does instead of what it says"),
+       FIELD("hits", INTEGER,
+             "with hits: its packets on this node, if the kernel has the rule"));
+
+FIELDS(option_fields, FIELD("option", TEXT, "its name"),
+       FIELD("value", TEXT, "its effective value"),
+       FIELD("given", BOOLEAN, "it was set explicitly"),
+       FIELD("takes", TEXT, "its possible values"), FIELD("help", TEXT, "its meaning"));
+
+FIELDS(alias_fields, FIELD("name", TEXT, "its name"),
+       FIELD("address", TEXT, "its address or network"),
+       FIELD("comment", STRING, "its comment"));
+
+FIELDS(ipset_fields, FIELD("name", TEXT, "its name"), FIELD("comment", STRING, "its comment"),
+       FIELD("entries", JSON, "its addresses"));
+
+FIELDS(entry_fields, FIELD("address", TEXT, "an address, a network or an alias"),
+       FIELD("excluded", BOOLEAN, "it is taken out of the set"),
+       FIELD("comment", STRING, "its comment"));
+
+FIELDS(group_fields, FIELD("name", TEXT, "its name"), FIELD("comment", STRING, "its comment"),
+       FIELD("rules", INTEGER, "the number of its rules"));
+
+FIELDS(trial_fields,
+       FIELD("id", STRING, "of the unconfirmed change; without one, trial is null"),
+       FIELD("who", STRING, "who made it"),
+       FIELD("nodes", STRINGS, "the nodes that it affects"),
+       FIELD("in_force", BOOLEAN, "this node has applied it"),
+       FIELD("left", INTEGER, "the time left to confirm it", NULL, AS_SECONDS),
+       FIELD("age", NUMBER, "for how long this node has known of it", NULL, AS_SECONDS));
+
+FIELDS(step_fields, FIELD("at", TEXT, "the filter or NAT"),
+       FIELD("direction", TEXT, "in, out or forward"),
+       FIELD("verdict", TEXT, "what it does with the packet"),
+       FIELD("target", TEXT, "the firewall that has the deciding rule"),
+       FIELD("pos", INTEGER, "that rule's position; null for a policy or a built-in rule"),
+       FIELD("rule", TEXT, "that rule, or why nothing is filtered"));
+
+FIELDS(change_fields, FIELD("target", STRING, "the firewall that was changed"),
+       FIELD("warnings", STRINGS, "what may not work as intended"),
+       FIELD("trial", STRING,
+             "the change's identifier, if it is undone unless it is confirmed"));
+
+#define FIREWALL_CHANGE(name, parameters, help)                                                \
+    STORED(name, ADMIN, parameters, help, "the members below", .fields = change_fields)
 
 const WireMethod wire_methods_firewall[] = {
-    READ_STORE("firewall.list", list_parameters,
-               "the firewall rules of the cluster, a node, a guest or a security group",
-               "target, node, enabled, rules, policies, options, aliases, ipsets, groups, "
-               "remarks, text (the whole .fw file) and digest"),
+    READ_STORE(
+        "firewall.list", list_parameters,
+        "the firewall rules of the cluster, a node, a guest or a security group",
+        "the members below",
+        RETURNS(FIELD("target", TEXT, "cluster, node/NAME, group/NAME or a guest's ID"),
+                FIELD("name", TEXT, "the target's name"),
+                FIELD("node", STRING, "the node that applies the rules, if it is only one"),
+                FIELD("enabled", BOOLEAN, "the firewall is on"),
+                FIELD("on_trial", BOOLEAN, "a change to these rules awaits its confirmation"),
+                FIELD("policies", JSON,
+                      "the default policies, each with rule, note and hits as in rules"),
+                FIELD("remarks", STRINGS, "what may not work as intended"),
+                FIELD("text", TEXT, "the whole .fw file"),
+                FIELD("digest", STRING, "for the methods that change it")),
+        LISTS({"rules", "firewall_rule", rule_fields},
+              {"options", "firewall_option", option_fields},
+              {"aliases", "firewall_alias", alias_fields},
+              {"ipsets", "firewall_ipset", ipset_fields},
+              {"ipsets.entries", "firewall_entry", entry_fields},
+              {"groups", "firewall_group", group_fields})),
     READ("firewall.status",
          PARAMETERS({"ways", WIRE_TYPE_BOOLEAN, false,
                      .help = "include the SSH logins against which a change to node rules is "
                              "checked; admins only"}),
          "whether this node and its guests are filtered",
-         "node, enabled, guests, tracking, local_network, problems; trial, null or the "
-         "unconfirmed change: id, "
-         "who, nodes, in_force, age and the seconds left"),
+         "tracking, local_network, and the members below",
+         RETURNS(FIELD("node", TEXT, "this node"),
+                 FIELD("enabled", BOOLEAN, "its own traffic is filtered"),
+                 FIELD("guests", INTEGER, "the number of its guests that are filtered"),
+                 FIELD("problems", STRINGS, "what is wrong")),
+         LISTS({"trial", "firewall_trial_status", trial_fields, .single = true})),
     READ("firewall.macros", NULL, "the macros that rules can use, such as SSH",
          "macros, each with its description and traffic"),
     READ("firewall.drops",
          PARAMETERS(TARGET_OF(false, "only packets dropped by this target's rules")),
-         "the packets that the firewall dropped in the last 5 minutes",
-         "drops, newest first: time, source, dest, proto, dport, packets, and the rule's "
-         "target, "
-         "pos and text"),
+         "the packets that the firewall dropped in the last 5 minutes", "drops",
+         RETURNS(FIELD("drops", JSON,
+                       "newest first: time, source, dest, proto, dport, packets, and the "
+                       "rule's target, pos and text"))),
     READ_STORE("firewall.check", check_parameters,
                "which rule accepts or blocks a new connection",
-               "verdict, with the deciding rule's target, pos and text; steps, one for each "
-               "filter or NAT on the way; remarks"),
+               "the members of the deciding step, and those below",
+               RETURNS(FIELD("source", TEXT, "the packet's source address"),
+                       FIELD("dest", TEXT, "its destination address"),
+                       FIELD("remarks", STRINGS, "what was assumed, or could not be examined")),
+               LISTS({"steps", "firewall_step", step_fields})),
     FIREWALL_CHANGE("firewall.add", add_parameters, "adds a firewall rule"),
     FIREWALL_CHANGE("firewall.set", set_parameters,
                     "replaces, moves, disables or enables a firewall rule"),

@@ -182,6 +182,10 @@ FIELDS(node_loss_fields, FIELD("node", STRING, "the node that fails", "NODE"),
              "CAN BE BORNE"),
        FIELD("reason", TEXT, "what would happen", "WHAT WOULD HAPPEN"));
 
+FIELDS(maintenance_fields, FIELD("node", STRING, "a node in maintenance mode"),
+       FIELD("since", INTEGER, "when that began", NULL, AS_WHEN),
+       FIELD("by", STRING, "who began it"));
+
 const WireMethod wire_methods_ha[] = {
     READ_STORE(
         "cluster.moves", moves_parameters,
@@ -222,16 +226,21 @@ const WireMethod wire_methods_ha[] = {
     STORED("ha.freeze", ADMIN, freeze_parameters,
            "suspends failover for network maintenance: no guest is stopped or moved while the "
            "network is down",
-           "since, until, by, reason and text, when every node has confirmed"),
+           "the members below, when every node has confirmed",
+           RETURNS(FIELD("since", INTEGER, "its beginning", NULL, AS_WHEN),
+                   FIELD("until", INTEGER, "its end", NULL, AS_WHEN),
+                   FIELD("by", STRING, "who asked for it"),
+                   FIELD("reason", STRING, "the reason given"),
+                   FIELD("text", TEXT, "the same in a sentence"))),
     STORED_COMMAND("ha.thaw", ADMIN, NULL, "ends a freeze early", "an empty object"),
     READ_STORE(
         "ha.preview",
         PARAMETERS({"node", WIRE_TYPE_STRING, false, 1, 63, .names = WIRE_NAMES_NODE,
                     .help = "the node whose loss is shown guest by guest" BY_DEFAULT(
                         "one line for each node")}),
-        "shows what would happen if a node failed now",
-        "nodes; protected: the number of guests under high availability",
+        "shows what would happen if a node failed now", "the members below",
         RETURNS(
+            FIELD("protected", INTEGER, "the number of guests under high availability"),
             FIELD("guests", JSON,
                   "for one node: in the order of their starts, with node, outcome and reason")),
         LISTS({"nodes", "node_loss", node_loss_fields})),
@@ -245,13 +254,13 @@ const WireMethod wire_methods_ha[] = {
         "shows which node the cluster would create a guest on, and why",
         "node, reason and nodes, as guest.place returns for each guest; with here, obstacles"),
     READ_STORE("ha.list", NULL, "the guests under high availability, on all nodes",
-               "guests; maintenance; freeze, while there is one; leaves: this node, while it "
+               "the members below; leaves: this node, while it "
                "hands its guests over; with it stranded: true once they have stopped, if no "
                "other node can take them",
-               LISTS({"guests", "ha", ha_fields}, {"watchdogs", "watchdog", watchdog_fields}),
+               LISTS({"guests", "ha", ha_fields}, {"watchdogs", "watchdog", watchdog_fields},
+                     {"maintenance", "maintenance", maintenance_fields}),
                RETURNS(FIELD("unfenced", STRING, "why this node's keeper can guard no lease"),
-                       FIELD("maintenance", JSON,
-                             "node, since and by, for each node in maintenance mode"))),
+                       FIELD("freeze", JSON, "while there is one: as ha.freeze returns it"))),
     STORED_COMMAND(
         "ha.add", ADMIN, add_parameters,
         "puts a guest under high availability: if its node fails, it restarts on another",

@@ -110,7 +110,8 @@ const WireMethod wire_methods_import[] = {
                    {"guests[].disks", "import_disk", import_disk_fields},
                    {"guests[].nics", "import_nic", import_nic_fields})),
     TASK_ROW("import.guest", ADMIN, guest_parameters,
-             "imports one guest, with the parameters that its plan gives"),
+             "imports one guest, with the parameters that its plan gives",
+             RETURNS(FIELD("guest", TEXT, "the new guest, as vm/100"))),
     READ_STORE("import.taken", NULL,
                "the numbers, names, UUIDs and MAC addresses in use, which an imported guest "
                "cannot keep",

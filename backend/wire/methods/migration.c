@@ -164,9 +164,11 @@ const WireMethod wire_methods_move[] = {
         LISTS({"obstacles", "obstacle", obstacle_fields})),
     TASK_ROW("guest.migrate", OPERATOR, migrate_parameters,
              "migrates a guest to another node of the cluster", .sends = true),
-    TASK_ROW("guest.recover", ADMIN, recover_parameters,
-             "recovers a lost node's guests on nodes with access to their disks, and starts "
-             "those that were running"),
+    TASK_ROW(
+        "guest.recover", ADMIN, recover_parameters,
+        "recovers a lost node's guests on nodes with access to their disks, and starts "
+        "those that were running",
+        RETURNS(FIELD("guests", JSON, "each with guest, name, way, node, loss and reason"))),
     {"recovery.look", PEER, false, false, look_parameters,
      "another node's guests as the cluster records them, and whether this node can access "
      "their disks",

@@ -75,17 +75,22 @@ FIELDS(check_fields, FIELD("check", STRING, "gateway, dns or time", "CHECK"),
        FIELD("state", STRING, "ok or failed", "STATE"),
        FIELD("text", STRING, "what was observed", "RESULT"));
 
+FIELDS(trial_fields,
+       FIELD("task", STRING, "that of the unconfirmed change; without one, trial is null"),
+       FIELD("in_force", BOOLEAN, "it is applied"),
+       FIELD("left", INTEGER, "the time left to confirm it", NULL, AS_SECONDS));
+
 const WireMethod wire_methods_net[] = {
-    READ("link.list", NULL, "all network interfaces", "links"),
+    READ("link.list", NULL, "all network interfaces", "links",
+         RETURNS(FIELD("links", JSON, "link objects"))),
     READ("network.list", NULL,
          "the networks in /etc/network/interfaces, and any change awaiting confirmation",
-         "networks, with their options as network.set takes them; manager, the program that "
-         "applies them; trial, null or the unconfirmed change: task, in_force, and the seconds "
-         "left to confirm it",
-         LISTS({"networks", "network", network_fields})),
+         "networks and trial; manager, the program that applies them",
+         LISTS({"networks", "network", network_fields},
+               {"trial", "network_trial", trial_fields, .single = true})),
     {"network.plan", ADMIN, false, false, plan_parameters,
-     "what network.set, add, bridge or remove would change, with warnings",
-     "network; difference, lines with - and +; warnings; seconds to confirm it"},
+     "what network.set, add, bridge or remove would change, with warnings", "the members below",
+     RETURNS(NETWORK_PLAN_FIELDS)},
     READ("network.management", NULL,
          "the node's Ethernet ports, and the network over which it is reached",
          "the settings, as network.setup takes them, and the ports",
@@ -101,8 +106,9 @@ const WireMethod wire_methods_net[] = {
                  FIELD("refusal", STRING, "why only DNS can be changed on this node")),
          LISTS({"ports", "network_port", port_fields})),
     {"network.setup_plan", ADMIN, false, false, setup_parameters,
-     "what network.setup would change, with warnings",
-     "as network.plan; and addresses, the network's static ones"},
+     "what network.setup would change, with warnings", "the members below",
+     RETURNS(NETWORK_PLAN_FIELDS,
+             FIELD("addresses", STRINGS, "the network's static addresses"))},
     TASK_ROW("network.setup", ADMIN, setup_parameters,
              "sets the management network's ports, bond, VLAN, address and DNS, and keeps what "
              "is not given; reverted unless confirmed"),

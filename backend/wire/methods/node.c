@@ -31,10 +31,14 @@ FIELDS(file_system_fields, FIELD("path", TEXT, "its mount point"),
        FIELD("total", INTEGER, "its size", NULL, AS_BYTES),
        FIELD("silent", INTEGER, "for how long it has not responded", NULL, AS_SECONDS));
 
+FIELDS(key_fields, FIELD("type", TEXT, "its algorithm"),
+       FIELD("print", TEXT, "its fingerprint"), FIELD("comment", TEXT, "its comment"));
+
 const WireMethod wire_methods_node[] = {
     READ("node.list", NULL, "this node, as a list with one entry", "nodes"),
     READ("node.show", NULL, "all details of the node",
          "the node's fields, cores, disks and filesystems",
+         RETURNS(FIELD("cpu_model", STRING, "its processor's name")),
          LISTS({"filesystems", "file_system", file_system_fields})),
     READ("node.system", NULL, "the node's clock, firmware and kernel", "these members",
          RETURNS(FIELD("time", INTEGER, "its clock, in seconds since 1970"),
@@ -52,11 +56,15 @@ const WireMethod wire_methods_node[] = {
                  .help = "how many lines" BY_DEFAULT("100")}),
      "the end of the system's log", "lines"},
     {"node.setup", ADMIN, false, false, NULL,
-     "the node's host name, time zone and root SSH keys",
-     "name, the host name; zone, the time zone; keys, root's authorized SSH keys, with type, "
-     "print and comment; password, root's: set, locked or empty; layout and variant, the "
-     "keyboard's; package_lists, whether apt has fetched any; ssh_password, whether sshd "
-     "accepts root's password, if that is known"},
+     "the node's host name, time zone and root SSH keys", "the members below",
+     RETURNS(FIELD("name", STRING, "the host name"), FIELD("zone", STRING, "the time zone"),
+             FIELD("password", STRING, "root's: set, locked or empty"),
+             FIELD("layout", STRING, "the keyboard's layout"),
+             FIELD("variant", STRING, "its variant"),
+             FIELD("package_lists", BOOLEAN, "apt has fetched any"),
+             FIELD("ssh_password", BOOLEAN,
+                   "sshd accepts root's password; absent if that is unknown")),
+     LISTS({"keys", "root_key", key_fields})},
     {"node.keys", ADMIN, false, false, NULL, "the SSH keys authorized to log in as root",
      "offers, with key: fingerprints and comments"},
     READ("node.zones", NULL, "the time zones that the machine knows", "offers, with zone"),

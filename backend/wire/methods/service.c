@@ -33,7 +33,8 @@ FIELDS(service_fields, FIELD("service", STRING, "its short name", "SERVICE"),
        FIELD("unit", STRING, "its systemd unit"), FIELD("detail", STRING, "why it failed"),
        FIELD("harm", STRING, "what a restart would disrupt now"));
 
-FIELDS(journal_entry_fields, FIELD("line", TEXT, "the entry as one line"));
+FIELDS(journal_entry_fields, FIELD("line", TEXT, "the entry as one line"),
+       FIELD("priority", TEXT, "emerg, alert, crit, err, warning, notice, info or debug"));
 
 const WireMethod wire_methods_service[] = {
     READ("node.services", NULL, "the services that a node depends on, and all failed units",

@@ -32,13 +32,27 @@ static const WireParameter hello_parameters[] = {
              "hello arrives"},
     END_OF_PARAMETERS};
 
+FIELDS(peer_fields, FIELD("name", TEXT, "the name of a node of the cluster"),
+       FIELD("member", BOOLEAN, "it is online; null if that is unknown"),
+       FIELD("addresses", JSON, "of its cluster links"),
+       FIELD("lost_since", INTEGER, "when it went offline", NULL, AS_WHEN));
+
 const WireMethod wire_methods_session[] = {
     READ("hello", hello_parameters, "opens a session",
-         "major, minor, agent, node, user, role, and peers in a cluster; ticket after a "
-         "password or ticket; with a stream: raw bytes follow; pool_role and pool_methods: a "
-         "higher role on some pools or guests, and the methods that it can cover; "
-         "operator_on and admin_on: those pools and guests; "
-         "read_methods: all that a user who sees only some guests may read"),
+         "the members below; with a stream, raw bytes follow",
+         RETURNS(FIELD("major", INTEGER, "the agent's protocol version"),
+                 FIELD("minor", INTEGER, "its minor version"),
+                 FIELD("agent", STRING, "its version of Gantry"),
+                 FIELD("node", STRING, "its node"), FIELD("user", STRING, "the session's user"),
+                 FIELD("role", STRING, "that user's role in the whole cluster"),
+                 FIELD("ticket", STRING, "after a password or ticket: for the next login"),
+                 FIELD("pool_role", STRING, "a higher role on some pools or guests"),
+                 FIELD("pool_methods", STRING, "the methods that such a role can cover"),
+                 FIELD("operator_on", STRING, "the pools and guests with the role operator"),
+                 FIELD("admin_on", STRING, "those with the role admin"),
+                 FIELD("read_methods", STRING,
+                       "all that a user who sees only some guests may read")),
+         LISTS({"peers", "peer", peer_fields})),
     READ(
         "session.ping",
         PARAMETERS({"with_revision", WIRE_TYPE_BOOLEAN,
@@ -49,7 +63,8 @@ const WireMethod wire_methods_session[] = {
     READ("watch.open",
          PARAMETERS({"kinds", WIRE_TYPE_STRINGS, false, 1, 16,
                      .help = "kinds of objects" BY_DEFAULT("all")}),
-         "sends all objects, then what changes, as watch.delta notifications", "watch"),
+         "sends all objects, then what changes, as watch.delta notifications", "watch",
+         RETURNS(FIELD("watch", INTEGER, "its identifier, which each notification has"))),
     READ("watch.close",
          PARAMETERS({"watch", WIRE_TYPE_INTEGER, true, 1, G_MAXINT32,
                      .help = "the identifier returned by watch.open"}),

@@ -59,16 +59,21 @@ const WireMethod wire_methods_setup[] = {
     {"cluster.invite", ADMIN, true, true, invite_parameters,
      "lets one machine join the cluster by a one-time code; task.cancel withdraws it",
      "code; cluster; address, which the machine connects to; seconds; task, which is listening "
-     "once it reports progress, and whose result has joined (the machine's name) and address"},
+     "once it reports progress, and whose result follows",
+     RETURNS(FIELD("joined", TEXT, "the name of the machine that has joined"),
+             FIELD("address", TEXT, "its address"))},
     {"cluster.invitation", ADMIN, false, false, PARAMETERS(INVITATION),
      "queries the inviting member about its cluster, without consuming the code",
-     "node, the member's name; and its replies to cluster.status, link.list, cluster.guests, "
-     "firewall.list and api.status, keyed by method"},
+     "node; and its replies to cluster.status, link.list, cluster.guests, firewall.list and "
+     "api.status, keyed by method",
+     RETURNS(FIELD("node", TEXT, "the member's name"))},
     TASK_ROW("cluster.enter", ADMIN, enter_parameters,
              "joins a cluster by the one-time code that a member shows"),
     {"network.restore_plan", ADMIN, false, false, NULL, "what network.restore would change",
-     "as network.plan; and kept, since when that network is known to work, in seconds since "
-     "1970; and addresses, its static ones"},
+     "the members below",
+     RETURNS(NETWORK_PLAN_FIELDS,
+             FIELD("kept", INTEGER, "since when that network is known to work", NULL, AS_WHEN),
+             FIELD("addresses", STRINGS, "its static addresses"))},
     TASK_ROW("network.restore", ADMIN, NULL,
              "restores the last working network configuration; reverted unless confirmed"),
     {.name = NULL},

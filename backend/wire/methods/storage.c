@@ -217,9 +217,14 @@ const WireMethod wire_methods_storage[] = {
     CHANGE("image.put", ADMIN, image_put_parameters,
            "uploads an image over a stream: the node sends a line saying how much it has, the "
            "client sends the rest",
-           "stream"),
-    READ("storage.list", NULL, "all storages",
-         "storages; definitions, the settings of the cluster's storages by name"),
+           "the members below",
+           RETURNS(FIELD("stream", STRING, "its identifier, for hello"),
+                   FIELD("image", STRING,
+                         "the name that the image gets; a tenant's has a prefix"))),
+    READ(
+        "storage.list", NULL, "all storages", "the members below",
+        RETURNS(FIELD("storages", JSON, "storage objects"),
+                FIELD("definitions", JSON, "the settings of the cluster's storages, by name"))),
     READ_STORE("storage.defaults", NULL,
                "the storages that this node uses when a request names none",
                "backup, vm and ct: each a storage's name, if there is a default"),

@@ -111,6 +111,13 @@ enum { SECONDS_MAX = 86400 };
 #define RETURNS(...)           .fields = (const WireField[])ROW(__VA_ARGS__, {NULL})
 #define LISTS(...)             .lists = (const WireList[])ROW(__VA_ARGS__, {NULL})
 
+#define STREAM_RETURNS RETURNS(FIELD("stream", STRING, "its identifier, for hello"))
+#define NETWORK_PLAN_FIELDS                                                                    \
+    FIELD("network", STRING, "the network; the node names a new bridge"),                      \
+        FIELD("difference", TEXT, "the lines of its configuration, with - and +"),             \
+        FIELD("warnings", STRINGS, "what may go wrong"),                                       \
+        FIELD("seconds", INTEGER, "the time to confirm it", NULL, AS_SECONDS)
+
 #define LOSES_LATER_DATA "everything written since the snapshot is lost"
 #define LOSES_SNAPSHOT   "the snapshot is deleted for good, and nothing can be rolled back to it"
 

@@ -24,10 +24,11 @@ static const WireParameter action_parameters[] = {
 const WireMethod wire_methods_task[] = {
     READ("task.list", PARAMETERS(LIST_LIMIT), "the newest tasks", "tasks",
          RETURNS(FIELD("tasks", JSON, "task objects"))),
-    READ(
-        "task.show", PARAMETERS(TASK), "a task",
-        "the task's fields, its parameters and result; code, the kind of its error, and field, "
-        "the parameter that the error is about; with an error also its reason"),
+    READ("task.show", PARAMETERS(TASK), "a task", "the task's fields and the members below",
+         RETURNS(FIELD("params", JSON, "its parameters, without secrets"),
+                 FIELD("result", JSON, "its result, or null"),
+                 FIELD("code", STRING, "the kind of its error"),
+                 FIELD("field", STRING, "the parameter that the error is about"))),
     READ("task.log",
          PARAMETERS(TASK, {"offset", WIRE_TYPE_INTEGER, false, 0, G_MAXINT64,
                            .help = "the byte offset to begin at"}),

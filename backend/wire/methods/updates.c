@@ -74,13 +74,15 @@ FIELDS(upgrade_node_fields, FIELD("node", STRING, "its name", "NODE"),
 
 const WireMethod wire_methods_updates[] = {
     READ("node.updates", NULL, "the available package updates, and whether a reboot is needed",
-         "the updates; package_lists, whether apt has fetched any, without which it finds none",
+         "the updates",
          RETURNS(
              FIELD("node", STRING, "the node"),
              FIELD("packages", JSON, "each with package, old, new, origin, arch and security"),
              FIELD("count", INTEGER, "the number of packages to install"),
              FIELD("security", INTEGER, "how many of them are security updates"),
              FIELD("held", STRINGS, "packages that apt holds back"),
+             FIELD("package_lists", BOOLEAN,
+                   "apt has fetched any, without which it finds no updates"),
              FIELD("interrupted", BOOLEAN, "an earlier run of dpkg did not finish"),
              FIELD("unfinished", STRINGS, "the packages that it left half installed"),
              FIELD("reboot_needed", BOOLEAN, "a reboot is needed"),

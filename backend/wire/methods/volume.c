@@ -64,6 +64,7 @@ FIELDS(volume_fields, FIELD("volume", TEXT, "STORAGE:VOLUME", "VOLUME"),
        FIELD("users", STRING, "the guests that need it; null: none", "NEEDED BY"),
        FIELD("node", STRING, "the node that listed it", "NODE"),
        FIELD("name", TEXT, "its name in the storage"), FIELD("format", TEXT, "its format"),
+       FIELD("damaged", BOOLEAN, "it is damaged or cannot be opened"),
        FIELD("unpublished", BOOLEAN, "an image that tenants can neither see nor use"),
        FIELD("growth", INTEGER, "the change of allocation in the last day, if any"),
        FIELD("modified", INTEGER, "its last change", NULL, AS_WHEN));
