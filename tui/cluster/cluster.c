@@ -3,6 +3,8 @@
 #include "backend/base/error.h"
 #include "backend/base/error_reason.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/results.h"
+#include "tui/model/delta.h"
 
 #include <string.h>
 
@@ -89,7 +91,7 @@ static void on_watch_reply(const json_t *result, const GError *error, gpointer u
         return;
     }
 
-    member->watch = wire_get_integer(result, "watch", 0);
+    member->watch = watch_open_result(result).watch;
     model_begin_node_inventory_sync(member->cluster->model, member->index, member->watch);
 }
 
@@ -103,12 +105,13 @@ static void subscribe_to_node_updates(Member *member)
 
 static void on_settings_fetched(const json_t *result, const GError *error, gpointer user)
 {
+    const ClusterConsoleResult defaults = cluster_console_result(result);
     Cluster *cluster = user;
     cluster->settings_call = NULL;
     if (error)
         cluster->settings = -1; /* refetch once any node reports a settings revision */
     else
-        cluster->events.settings(cluster, wire_get_string(result, "text", NULL), cluster->user);
+        cluster->events.settings(cluster, WIRE_OR(defaults, text, NULL), cluster->user);
 }
 
 /* All nodes report the same revision, so fetch the settings from the first that reports it. */
@@ -129,14 +132,16 @@ static void fetch_settings_if_changed(Member *member, const json_t *revision)
  * settings. */
 static void update_peers_and_settings(Member *member, const json_t *params)
 {
-    JSON_EACH (object, json_object_get(params, "objects")) {
-        const json_t *peers = json_object_get(object, "peers");
-        if (!g_str_equal(wire_get_string(object, "kind", ""), "node"))
+    WIRE_EACH (delta_key, object, watch_delta(params).objects) {
+        if (!g_str_equal(object.kind, "node"))
             continue;
 
+        const json_t *peers = node_item(object.json).peers;
         if (peers)
             members_store_reported_peers(member, peers);
-        fetch_settings_if_changed(member, json_object_get(object, "console_settings"));
+        /* A delta has null for a revision that is gone, which a struct cannot tell from absent.
+         */
+        fetch_settings_if_changed(member, json_object_get(object.json, "console_settings"));
     }
 }
 
@@ -177,10 +182,11 @@ static void on_connected(Member *member)
     (void)wire_role_from_name(peer->role, &everywhere);
     ModelNode *node = model_node_at(member->cluster->model, member->index);
     if (node) {
+        const HelloResult hello = hello_result(peer->hello);
         node->cluster_role = (gint8)everywhere;
         node->pool_methods = peer->pool_methods;
-        node->operator_on = g_intern_string(wire_get_string(peer->hello, "operator_on", NULL));
-        node->admin_on = g_intern_string(wire_get_string(peer->hello, "admin_on", NULL));
+        node->operator_on = g_intern_string(hello.operator_on);
+        node->admin_on = g_intern_string(hello.admin_on);
     }
 
     model_node_apply_hello(member->cluster->model, member->index, peer->node, peer->agent,

@@ -1,6 +1,7 @@
 #include "backend/base/error.h"
 #include "backend/base/text.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/results.h"
 #include "tui/cluster/private.h"
 
 enum {
@@ -28,13 +29,13 @@ static const char *member_node_name(const Member *member)
  * name or address, assume that it is this peer until it reports otherwise. */
 static gboolean member_matches_peer(const Member *member, const json_t *peer)
 {
-    const char *name = wire_get_string(peer, "name", "");
+    const char *name = peer_item(peer).name;
     if (member_node_name(member))
         return g_str_equal(member_node_name(member), name);
     const Target *target = member->connection ? connection_target(member->connection) : NULL;
     return target && target->host &&
            (g_str_equal(target->host, name) ||
-            wire_array_has(json_object_get(peer, "addresses"), target->host));
+            wire_array_has(peer_item(peer).addresses, target->host));
 }
 
 static Member *find_cluster_member_for_peer(const Cluster *cluster, const json_t *peer)
@@ -170,7 +171,7 @@ static Target *make_relay_target(const Target *origin, const char *name)
 
 static void add_discovered_member(Cluster *cluster, const Member *reporter, const json_t *peer)
 {
-    const char *name = wire_get_string(peer, "name", "");
+    const char *name = peer_item(peer).name;
     g_autoptr(GArray) routes =
         routes_list_ways_to_reach_node(peer, connection_target(reporter->connection));
     const GPtrArray *nodes = model_get_objects_of_kind(cluster->model, OBJECT_NODE);
@@ -266,8 +267,7 @@ static void update_members_from_peer_lists(Cluster *cluster)
             if (!known)
                 add_discovered_member(cluster, reporter, peer);
             else if (!member_node_name(known))
-                model_node_set_name(cluster->model, known->index,
-                                    wire_get_string(peer, "name", ""));
+                model_node_set_name(cluster->model, known->index, peer_item(peer).name);
         }
 
     PTR_EACH (Member, member, cluster->members)
@@ -293,15 +293,13 @@ static char *nodes_reporting_member_lost(const Member *member, gint64 *since)
         if (!other || other == member || !is_connected(other))
             continue;
 
-        const json_t *peer = find_peer(other, name);
-        const json_t *seen = json_object_get(peer, "member");
-        gint64 lost = wire_get_integer(peer, "lost_since", 0);
-        if (lost > 0 && (*since == 0 || lost < *since))
-            *since = lost;
+        const PeerItem peer = peer_item(find_peer(other, name));
+        if (peer.lost_since > 0 && (*since == 0 || peer.lost_since < *since))
+            *since = peer.lost_since;
 
-        if (json_is_true(seen))
+        if (peer.member)
             return NULL;
-        if (json_is_false(seen))
+        if (peer.given.member)
             text_append_item(names, ", ", "%s", member_node_name(other));
     }
 
@@ -364,7 +362,7 @@ static void on_lost_node_guests_reply(const json_t *result, const GError *error,
 {
     Member *member = user;
     member->guest_query = NULL;
-    JSON_EACH (guest, error ? NULL : json_object_get(result, "guests"))
+    JSON_EACH (guest, error ? NULL : cluster_guests_result(result).guests)
         model_add_guest_of_offline_node(member->cluster->model, member->guest_query_node,
                                         guest);
 }
@@ -376,7 +374,7 @@ void members_fetch_guests_via_peer(Member *member)
     for (guint i = 0; !member->guest_query && !node->ready && i < cluster->members->len; i++) {
         const Member *other = cluster_get_member_at(cluster, i);
         if (!other || other == member || !is_connected(other) ||
-            !json_is_true(json_object_get(find_peer(other, node->name), "member")))
+            !peer_item(find_peer(other, node->name)).member)
             continue;
 
         member->guest_query_node = i;

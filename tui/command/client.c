@@ -345,7 +345,7 @@ static void add_peers_reported_by_node(Client *client, const ClientNode *reporte
                                        const json_t *only, GPtrArray *peers)
 {
     const RpcPeer *hello = connection_peer(reporter->connection);
-    WIRE_EACH (member_item, peer, hello ? hello->peers : NULL) {
+    WIRE_EACH (peer_item, peer, hello ? hello->peers : NULL) {
         const char *name = peer.name;
         if (!*name || has_node_named(client, name) || (only && !wire_array_has(only, name)))
             continue;
@@ -459,8 +459,8 @@ static gboolean fail_unknown_node(Client *client, const char *name, GError **err
 
     const RpcPeer *asked = connection_peer(first);
     g_autoptr(GPtrArray) names = g_ptr_array_new_with_free_func(g_free);
-    JSON_EACH (peer, asked->peers)
-        g_ptr_array_add(names, g_strdup(wire_get_string(peer, "name", "")));
+    WIRE_EACH (peer_item, peer, asked->peers)
+        g_ptr_array_add(names, g_strdup(peer.name));
     g_ptr_array_add(names, g_strdup(asked->node));
 
     if (!asked->peers)

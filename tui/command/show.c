@@ -29,8 +29,7 @@ static gboolean are_in_one_cluster(const RpcPeer *a, const RpcPeer *b)
     const json_t *as_peer = wire_array_find(a->peers, "name", b->node);
     const json_t *as_itself = wire_array_find(b->peers, "name", b->node);
 
-    return json_equal(json_object_get(as_peer, "addresses"),
-                      json_object_get(as_itself, "addresses"));
+    return json_equal(peer_item(as_peer).addresses, peer_item(as_itself).addresses);
 }
 
 /* Returns the index of the first connected node of this node's cluster. */
@@ -79,14 +78,14 @@ static gboolean is_on_shared_storage(const json_t *row, const json_t *storages)
     const char *place = wire_get_string(row, "storage", wire_get_string(row, "volume", ""));
     g_autofree char *name = g_strndup(place, strcspn(place, ":"));
 
-    return wire_get_boolean(wire_array_find(storages, "id", name), "shared", FALSE);
+    return storage_item(wire_array_find(storages, "id", name)).shared;
 }
 
 /* Each node measures a plain directory at a time of its own, so their figures may differ. */
 static gboolean is_plain_directory(const json_t *row)
 {
-    return g_str_has_prefix(wire_get_string(row, "name", ""), "rootdir/") &&
-           wire_get_integer(row, "size", 0) == 0;
+    const VolumeItem volume = volume_item(row);
+    return g_str_has_prefix(volume.name, "rootdir/") && volume.size == 0;
 }
 
 static char *make_row_key(const MergeRule *rule, const json_t *row, const json_t *storages,
@@ -133,7 +132,7 @@ static void add_rows(const CommandContext *cmd, guint index, json_t *rows, json_
     g_autoptr(json_t) answer = NULL;
     if (rule->shared_key)
         answer = command_call_node(cmd, index, "storage.list", json_object(), NULL);
-    const json_t *storages = json_object_get(answer, "storages");
+    const json_t *storages = storage_list_result(answer).storages;
     const guint cluster = find_first_of_cluster(cmd, index);
 
     g_autoptr(json_t) added = json_object();
@@ -155,14 +154,15 @@ static void add_rows(const CommandContext *cmd, guint index, json_t *rows, json_
 /* Says what a node's list lacks, in every output format, and sets *status if it lacks rows. */
 static void report_gaps(const json_t *result, const char *node, int *status)
 {
-    JSON_MEMBERS (storage, reason, json_object_get(result, "silent")) {
+    const VolumeListResult list = volume_list_result(result);
+    JSON_MEMBERS (storage, reason, list.silent) {
         g_autofree char *cause = output_format_cell(NULL, reason);
         command_print_notice("gantry: %s could not list storage %s: %s", node, storage, cause);
         *status = MAX(*status, wire_error_exit_status(WIRE_ERROR_PARTIAL));
     }
 
-    WIRE_EACH (volume_item, volume, json_object_get(result, "volumes"))
-        if (wire_get_boolean(volume.json, "damaged", FALSE))
+    WIRE_EACH (volume_item, volume, list.volumes)
+        if (volume.damaged)
             command_print_warning("%s on %s is damaged or cannot be opened", volume.volume,
                                   node);
 }
@@ -445,7 +445,7 @@ gboolean command_show(const CommandContext *cmd, GError **error)
     if (!result)
         return FALSE;
 
-    if (json_object_get(result, "silent"))
+    if (volume_list_result(result).silent)
         report_gaps(result, connection_name(connection), cmd->status);
     return command_print_result(cmd, result);
 }

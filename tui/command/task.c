@@ -19,15 +19,13 @@
 #include "tui/command/output.h"
 #include "tui/command/plan.h"
 #include "tui/command/warning.h"
+#include "tui/model/delta.h"
 #include "tui/prompt/ask.h"
 #include "tui/screen/text.h"
 
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
-
-#define WATCH_DELTA(X) X(JSON, objects) X(BOOLEAN, ready)
-WIRE_STRUCT(WatchDelta, watch_delta, WATCH_DELTA)
 
 enum { REMOVAL_DEADLINE = 150000, POLL_INTERVAL = 200, LOG_INTERVAL = 250 }; /* ms */
 enum { RESTART_SECONDS = 30 };
@@ -202,7 +200,7 @@ void command_print_task_result_notes(const json_t *result)
         command_print_notice("not deleted: %s (%s)", WIRE_OR(entry, path, "?"),
                              WIRE_OR(entry, why, "it is needed"));
     /* If only a container's definition was deleted, "kept" is its directory, not a list. */
-    if (json_is_string(notes.kept) && json_object_get(result, "config"))
+    if (json_is_string(notes.kept) && guest_delete_result(result).config)
         command_print_notice("not deleted: %s, and the container's root file system (only its "
                              "definition was deleted; the task's log lists what was kept)",
                              json_string_value(notes.kept));
@@ -448,11 +446,12 @@ void command_print_outcome(const CommandContext *cmd, const json_t *reply, const
         return;
     }
 
+    const TaskItem ended = task_item(task);
     const char *text = is_done || task_is_partial(task) ? find_created(cmd, task) : NULL;
     if (!text && !task)
         text = find_reply_text(reply);
     if (text && is_one_of_namesakes(cmd, task))
-        (void)command_print_line(cmd, "%s: %s", wire_get_string(task, "name", "?"), text);
+        (void)command_print_line(cmd, "%s: %s", WIRE_OR(ended, name, "?"), text);
     else if (text)
         (void)command_print_line(cmd, "%s", text);
 }

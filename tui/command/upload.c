@@ -130,6 +130,7 @@ gboolean command_image_upload(const CommandContext *cmd, GError **error)
     if (!ended)
         return FALSE;
 
-    params.image = wire_get_string(answer, "image", name); /* a tenant's gets a prefix */
+    const ImagePutResult put = image_put_result(answer);
+    params.image = WIRE_OR(put, image, name); /* a tenant's gets a prefix */
     return print_uploaded_volume(cmd, connection, &params);
 }

@@ -2,6 +2,7 @@
 
 #include "backend/base/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/results.h"
 #include "backend/wire/params/stream.h"
 #include "backend/wire/relay.h"
 
@@ -288,10 +289,10 @@ static void on_relay_stream_reply(const json_t *result, const GError *error, gpo
     g_autoptr(GError) failure = NULL;
     relay->call_client = NULL;
 
+    const StreamRelayResult reply = stream_relay_result(result);
     int descriptor = -1;
     if (!error)
-        descriptor = connection_open_stream(relay->node, wire_get_string(result, "stream", ""),
-                                            &failure);
+        descriptor = connection_open_stream(relay->node, WIRE_OR(reply, stream, ""), &failure);
     if (descriptor >= 0) {
         Stream *stream = g_new(Stream, 1);
         *stream =

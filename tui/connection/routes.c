@@ -2,6 +2,7 @@
 
 #include "backend/base/text.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/results.h"
 
 #include <string.h>
 
@@ -29,15 +30,15 @@ static void add_route(GArray *routes, const char *host, const Target *reporter,
 
 GArray *routes_list_ways_to_reach_node(const json_t *peer, const Target *reporter)
 {
+    const PeerItem node = peer_item(peer);
     GArray *routes = g_array_new(FALSE, FALSE, sizeof(Route));
-    const json_t *addresses = json_object_get(peer, "addresses");
     g_array_set_clear_func(routes, connection_route_clear);
 
-    add_route(routes, wire_get_string(peer, "name", ""), reporter, FALSE);
-    JSON_EACH (address, addresses)
+    add_route(routes, node.name, reporter, FALSE);
+    JSON_EACH (address, node.addresses)
         if (json_is_string(address))
             add_route(routes, json_string_value(address), reporter, FALSE);
-    JSON_EACH (address, reporter->path ? NULL : addresses)
+    JSON_EACH (address, reporter->path ? NULL : node.addresses)
         if (json_is_string(address))
             add_route(routes, json_string_value(address), reporter, TRUE);
     return routes;

@@ -6,6 +6,7 @@
 #include "backend/base/text.h"
 #include "backend/wire/channel.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/results.h"
 #include "backend/wire/release/version.h"
 #include "backend/wire/task_text.h"
 #include "config.h"
@@ -186,18 +187,18 @@ static void on_hello(const json_t *result, const GError *error, gpointer user)
         return;
     }
 
-    const RpcPeer peer = {
-        .hello = (json_t *)(gintptr)result,
-        .major = (int)wire_get_integer(result, "major", 0),
-        .minor = (int)wire_get_integer(result, "minor", 0),
-        .agent = wire_get_string(result, "agent", "?"),
-        .node = wire_get_string(result, "node", "?"),
-        .user = wire_get_string(result, "user", "?"),
-        .role = wire_get_string(result, "role", "?"),
-        .pool_role = wire_get_string(result, "pool_role", NULL),
-        .pool_methods = g_intern_string(wire_get_string(result, "pool_methods", NULL)),
-        .read_methods = g_intern_string(wire_get_string(result, "read_methods", NULL)),
-        .peers = json_object_get(result, "peers")};
+    const HelloResult hello = hello_result(result);
+    const RpcPeer peer = {.hello = hello.json,
+                          .major = (int)hello.major,
+                          .minor = (int)hello.minor,
+                          .agent = WIRE_OR(hello, agent, "?"),
+                          .node = WIRE_OR(hello, node, "?"),
+                          .user = WIRE_OR(hello, user, "?"),
+                          .role = WIRE_OR(hello, role, "?"),
+                          .pool_role = hello.pool_role,
+                          .pool_methods = g_intern_string(hello.pool_methods),
+                          .read_methods = g_intern_string(hello.read_methods),
+                          .peers = hello.peers};
     if (peer.major != WIRE_PROTOCOL_MAJOR) {
         fail_client(client, WIRE_ERROR_VERSION,
                     "gantryd %s on %s speaks protocol %d.%d, this gantry " GANTRY_VERSION

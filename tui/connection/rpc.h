@@ -28,7 +28,7 @@ typedef struct {
     const char *pool_role;    /* the user's role on some pool if higher than `role`, or NULL */
     const char *pool_methods; /* space-separated methods open to pool roles; interned or NULL */
     const char *read_methods; /* likewise, all that a tenant may read; NULL for other users */
-    json_t *peers;            /* `peers` of the agent's node object; NULL if standalone */
+    const json_t *peers;      /* `peers` of the agent's node object; NULL if standalone */
 } RpcPeer;
 
 /* result is borrowed; NULL exactly when error is set. */

@@ -1,6 +1,7 @@
 #include "tui/model/audit.h"
 
 #include "backend/wire/message.h"
+#include "backend/wire/params/results.h"
 
 #include <stdlib.h>
 
@@ -12,7 +13,8 @@ static json_t *drop_duplicates(const json_t *log, const char *owner, const json_
     json_t *kept = json_array();
     for (size_t i = json_array_size(log); i-- > 0;) {
         json_t *entry = json_array_get(log, i);
-        const char *node = wire_get_string(entry, "node", owner);
+        const AuditItem audited = audit_item(entry);
+        const char *node = WIRE_OR(audited, node, owner);
         if (g_str_equal(node, owner) ||
             (!json_object_get(logs, node) &&
              g_hash_table_add(seen, json_dumps(entry, WIRE_DUMP | JSON_SORT_KEYS))))
@@ -38,8 +40,8 @@ json_t *audit_logs_merge(json_t *logs, size_t limit)
         json_t *newest = NULL;
         JSON_MEMBERS (owner, log, rests)
             if (last_audit_entry(log) &&
-                (!newest || wire_get_number(last_audit_entry(log), "time", 0) >
-                                wire_get_number(last_audit_entry(newest), "time", 0)))
+                (!newest || audit_item(last_audit_entry(log)).time >
+                                audit_item(last_audit_entry(newest)).time))
                 newest = log;
         if (!newest)
             break;

@@ -167,8 +167,9 @@ static bool are_same_version(FileRow one, FileRow other)
 
 static json_t *build_row(const FileQuery *query, const json_t *listed)
 {
+    const BackupFileItem file = backup_file_item(listed);
     json_t *row = json_deep_copy(listed);
-    const char *name = wire_get_string(listed, "name", "");
+    const char *name = WIRE_OR(file, name, "");
     g_autofree char *path = query->kind == FILE_QUERY_FIND ? g_strdup(name)
                             : query->kind == FILE_QUERY_VERSIONS
                                 ? g_strdup(query->text)
@@ -214,7 +215,7 @@ static void add_saved_file(FileQuery *query, const json_t *listed, const BackupI
     }
 
     wire_set_integer(known, "since", backup->time);
-    wire_set_integer(known, "backups", wire_get_integer(known, "backups", 0) + 1);
+    wire_set_integer(known, "backups", file_row(known).backups + 1);
     if (query->kind == FILE_QUERY_FIND)
         count_variant(query, &file, known);
 }
@@ -273,8 +274,8 @@ static void take_present(FileQuery *query, const json_t *result, const GError *e
 
 static gint compare_oldest_first(gconstpointer a, gconstpointer b)
 {
-    const gint64 first = wire_get_integer(*(json_t *const *)a, "time", 0);
-    const gint64 second = wire_get_integer(*(json_t *const *)b, "time", 0);
+    const gint64 first = backup_item(*(json_t *const *)a).time;
+    const gint64 second = backup_item(*(json_t *const *)b).time;
     return (first > second) - (first < second);
 }
 
@@ -397,8 +398,7 @@ static const char *compare_with_present(const FileQuery *query, const FileRow *s
 
 static gint compare_paths(gconstpointer a, gconstpointer b)
 {
-    return strcmp(wire_get_string(*(json_t *const *)a, "path", ""),
-                  wire_get_string(*(json_t *const *)b, "path", ""));
+    return strcmp(((const FileRow *)a)->path, ((const FileRow *)b)->path);
 }
 
 static bool is_whole(const FileQuery *query)
@@ -409,7 +409,7 @@ static bool is_whole(const FileQuery *query)
 json_t *file_query_build_rows(const FileQuery *query)
 {
     const bool has_versions = query->kind == FILE_QUERY_VERSIONS;
-    g_autoptr(GPtrArray) rows = g_ptr_array_new();
+    g_autoptr(GArray) rows = g_array_new(FALSE, FALSE, sizeof(FileRow));
 
     JSON_MEMBERS (path, file, query->present) {
         if (!has_versions && json_object_get(query->saved, path))
@@ -418,21 +418,23 @@ json_t *file_query_build_rows(const FileQuery *query)
         json_t *row = json_copy(file);
         if (!has_versions && is_whole(query))
             wire_set_string(row, "now", "unsaved");
-        g_ptr_array_add(rows, row);
+        const FileRow made = file_row(row);
+        g_array_append_val(rows, made);
     }
 
     JSON_MEMBERS (key, file, query->saved) {
         const FileRow saved = file_row(file);
         json_t *row = json_copy(file);
         wire_set_nonempty_string(row, "now", compare_with_present(query, &saved));
-        g_ptr_array_add(rows, row);
+        const FileRow made = file_row(row);
+        g_array_append_val(rows, made);
     }
 
     /* The sort is stable, so versions stay in their order. */
-    g_ptr_array_sort(rows, compare_paths);
+    g_array_sort(rows, compare_paths);
     json_t *array = json_array();
-    PTR_EACH (json_t, row, rows)
-        (void)json_array_append_new(array, row);
+    ARRAY_EACH (const FileRow, row, rows)
+        (void)json_array_append_new(array, row->json);
     return array;
 }
 

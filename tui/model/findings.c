@@ -41,7 +41,7 @@ json_t *findings_from_node_error(const char *node, const GError *error)
 
 static gboolean is_error(const json_t *object)
 {
-    return g_str_equal(wire_get_string(object, "severity", ""), "error");
+    return g_str_equal(finding_item(object).severity, "error");
 }
 
 /* groups: cluster or standalone node -> {"findings": {id: finding}, "accepted": [..]} */
@@ -50,23 +50,24 @@ static void merge_node_findings(json_t *groups, const char *name, const json_t *
     if (!json_object_get(groups, name))
         json_object_set_new(groups, name, json_pack("{s:{},s:[]}", "findings", "accepted"));
     json_t *group = json_object_get(groups, name), *known = json_object_get(group, "findings");
-    (void)json_array_extend(json_object_get(group, "accepted"),
-                            json_object_get(answer, "accepted"));
+    const DoctorCheckResult checked = doctor_check_result(answer);
+    JSON_EACH (acceptance, checked.accepted)
+        json_array_append(json_object_get(group, "accepted"), acceptance);
 
-    JSON_EACH (finding, json_object_get(answer, "findings")) {
-        const char *id = wire_get_string(finding, "id", NULL);
-        const json_t *first = id ? json_object_get(known, id) : NULL;
-        if (id && (!first || (is_error(finding) && !is_error(first))))
-            json_object_set_new(known, id, json_copy(finding));
+    WIRE_EACH (finding_item, finding, checked.findings) {
+        if (!finding.given.id)
+            continue;
+
+        const json_t *first = json_object_get(known, finding.id);
+        if (!first || (is_error(finding.json) && !is_error(first)))
+            json_object_set_new(known, finding.id, json_copy(finding.json));
     }
 }
 
 static gboolean has_unacknowledged_doctor_cause(const json_t *finding, const json_t *known)
 {
-    JSON_EACH (cause, json_object_get(finding, "causes"))
-        if (json_is_string(cause) &&
-            json_is_null(
-                json_object_get(json_object_get(known, json_string_value(cause)), "accepted")))
+    STRINGS_EACH (cause, finding_item(finding).causes)
+        if (json_is_null(finding_item(json_object_get(known, cause)).accepted))
             return TRUE;
     return FALSE;
 }
@@ -78,16 +79,15 @@ json_t *findings_merge(const json_t *answers)
     json_t *errors = json_array();
 
     const char *home = NULL; /* first cluster seen; unresponsive nodes are listed under it */
-    JSON_EACH (answer, answers) {
-        const char *name =
-            wire_get_string(answer, "cluster", wire_get_string(answer, "node", NULL));
+    WIRE_EACH (doctor_check_result, answer, answers) {
+        const char *name = answer.cluster ? answer.cluster : WIRE_OR(answer, node, NULL);
         if (name)
-            merge_node_findings(groups, name, answer);
+            merge_node_findings(groups, name, answer.json);
         home = home ? home : name;
     }
-    JSON_EACH (answer, answers)
-        if (!wire_get_string(answer, "node", NULL))
-            merge_node_findings(groups, home ? home : "", answer);
+    WIRE_EACH (doctor_check_result, answer, answers)
+        if (!answer.given.node)
+            merge_node_findings(groups, home ? home : "", answer.json);
 
     JSON_MEMBERS (name, group, groups) {
         const json_t *known = json_object_get(group, "findings");

@@ -1,115 +1,127 @@
 #include "tui/model/firewall.h"
 
 #include "backend/wire/message.h"
+#include "backend/wire/params/results.h"
 
-static const char *const lists[] = {"rules", "policies"};
-
-void firewall_sum_hit_counts(json_t *listed, const json_t *other)
+static void sum_hits(const json_t *rules, const json_t *others)
 {
-    if (!json_equal(json_object_get(listed, "digest"), json_object_get(other, "digest")))
-        return;
-
-    for (size_t list = 0; list < G_N_ELEMENTS(lists); list++) {
-        JSON_EACH (their, json_object_get(other, lists[list])) {
-            json_t *rule =
-                json_array_get(json_object_get(listed, lists[list]), EACH_INDEX(their));
-            gint64 hits = wire_get_integer(their, "hits", -1);
-            if (hits >= 0)
-                wire_set_integer(rule, "hits", wire_get_integer(rule, "hits", 0) + hits);
-        }
+    WIRE_EACH (firewall_rule_item, other, others) {
+        const FirewallRuleItem rule =
+            firewall_rule_item(json_array_get(rules, EACH_INDEX(other)));
+        if (other.given.hits)
+            wire_set_integer(rule.json, "hits", rule.hits + other.hits);
     }
 }
 
-/* Takes ownership of row. */
-static void add_row(const json_t *listed, json_t *rows, json_t *row)
+void firewall_sum_hit_counts(json_t *listed, const json_t *other)
 {
-    (void)json_object_set(row, "target", json_object_get(listed, "target"));
-    (void)json_object_set(row, "digest", json_object_get(listed, "digest"));
+    const FirewallListResult own = firewall_list_result(listed);
+    const FirewallListResult theirs = firewall_list_result(other);
+    if (!own.digest || g_strcmp0(own.digest, theirs.digest) != 0)
+        return;
+
+    sum_hits(own.rules, theirs.rules);
+    sum_hits(own.policies, theirs.policies);
+}
+
+/* Takes ownership of row. */
+static void add_row(const FirewallListResult *firewall, json_t *rows, json_t *row)
+{
+    wire_set_nonempty_string(row, "target", firewall->target);
+    wire_set_nonempty_string(row, "digest", firewall->digest);
     json_array_append_new(rows, row);
+}
+
+static const char *describe_rule_state(const FirewallRuleItem *rule)
+{
+    if (!WIRE_OR(*rule, enabled, true))
+        return "off";
+    return rule->problem ? "broken" : "on";
+}
+
+static void add_rule_rows(const FirewallListResult *firewall, const json_t *rules, json_t *rows)
+{
+    WIRE_EACH (firewall_rule_item, rule, rules) {
+        json_t *row = json_deep_copy(rule.json);
+        wire_set_string(row, "state", describe_rule_state(&rule));
+        if (rule.note)
+            wire_set_string_printf(row, "shown", "%s (%s)", rule.rule, rule.note);
+        else
+            wire_set_string(row, "shown", rule.rule);
+        add_row(firewall, rows, row);
+    }
 }
 
 void firewall_add_rule_rows(const json_t *listed, json_t *rows)
 {
-    for (size_t list = 0; list < G_N_ELEMENTS(lists); list++)
-        JSON_EACH (rule, json_object_get(listed, lists[list])) {
-            json_t *row = json_deep_copy(rule);
-            wire_set_string(row, "state",
-                            !wire_get_boolean(rule, "enabled", TRUE) ? "off"
-                            : json_object_get(rule, "problem")       ? "broken"
-                                                                     : "on");
-
-            const char *note = wire_get_string(rule, "note", NULL);
-            json_object_set_new(
-                row, "shown",
-                note ? json_sprintf("%s (%s)", wire_get_string(rule, "rule", ""), note)
-                     : json_incref(json_object_get(rule, "rule")));
-            add_row(listed, rows, row);
-        }
+    const FirewallListResult firewall = firewall_list_result(listed);
+    add_rule_rows(&firewall, firewall.rules, rows);
+    add_rule_rows(&firewall, firewall.policies, rows);
 }
 
-static void add_alias_or_ipset_rows(const json_t *listed, const char *member, const char *kind,
-                                    json_t *rows)
+/* address and comment may be NULL. */
+static json_t *build_name_row(const char *kind, const char *name, const char *address,
+                              const char *comment)
 {
-    JSON_EACH (one, json_object_get(listed, member)) {
-        json_t *name = json_object_get(one, "name");
-        add_row(listed, rows,
-                json_pack("{s:s,s:O,s:O*,s:O*}", "kind", kind, "name", name, "address",
-                          json_object_get(one, "address"), "comment",
-                          json_object_get(one, "comment")));
-        JSON_EACH (entry, json_object_get(one, "entries"))
-            add_row(listed, rows,
-                    json_pack("{s:s,s:O,s:o,s:O*}", "kind", "entry", "name", name, "address",
-                              json_sprintf(
-                                  "%s%s", wire_get_boolean(entry, "excluded", FALSE) ? "!" : "",
-                                  wire_get_string(entry, "address", "")),
-                              "comment", json_object_get(entry, "comment")));
-    }
+    return json_pack("{s:s,s:s,s:s*,s:s*}", "kind", kind, "name", name, "address", address,
+                     "comment", comment);
 }
 
 void firewall_add_alias_ipset_group_rows(const json_t *listed, json_t *rows)
 {
-    add_alias_or_ipset_rows(listed, "aliases", "alias", rows);
-    add_alias_or_ipset_rows(listed, "ipsets", "ipset", rows);
-    add_alias_or_ipset_rows(listed, "groups", "group", rows);
+    const FirewallListResult firewall = firewall_list_result(listed);
+    WIRE_EACH (firewall_alias_item, alias, firewall.aliases)
+        add_row(&firewall, rows,
+                build_name_row("alias", alias.name, alias.address, alias.comment));
+
+    WIRE_EACH (firewall_ipset_item, set, firewall.ipsets) {
+        add_row(&firewall, rows, build_name_row("ipset", set.name, NULL, set.comment));
+        WIRE_EACH (firewall_entry_item, entry, set.entries) {
+            g_autofree char *address =
+                g_strconcat(entry.excluded ? "!" : "", entry.address, NULL);
+            add_row(&firewall, rows, build_name_row("entry", set.name, address, entry.comment));
+        }
+    }
+
+    WIRE_EACH (firewall_group_item, group, firewall.groups)
+        add_row(&firewall, rows, build_name_row("group", group.name, NULL, group.comment));
 }
 
 char *firewall_state_text(const json_t *listed)
 {
-    const char *target = wire_get_string(listed, "target", "");
-    const char *state = wire_get_boolean(listed, "enabled", FALSE) ? "on" : "off";
-    const char *trial = wire_get_boolean(listed, "on_trial", FALSE)
-                            ? "; a change to these rules awaits its confirmation"
-                            : "";
+    const FirewallListResult firewall = firewall_list_result(listed);
+    const char *target = firewall.target;
+    const char *state = firewall.enabled ? "on" : "off";
+    const char *trial =
+        firewall.on_trial ? "; a change to these rules awaits its confirmation" : "";
 
     if (g_str_has_prefix(target, "group/"))
         return g_strdup_printf("these rules apply wherever a rule says GROUP %s%s",
-                               wire_get_string(listed, "name", ""), trial);
+                               firewall.name, trial);
     if (g_str_equal(target, "cluster"))
         return g_strdup_printf("these rules are for nodes, whose firewall is %s by default%s",
                                state, trial);
     return g_strdup_printf("the firewall of %s is %s%s", target, state, trial);
 }
 
-static void append_rule(GString *text, const json_t *step)
+static void append_rule(GString *text, const FirewallStepItem *step)
 {
-    if (json_is_integer(json_object_get(step, "pos")))
-        g_string_append_printf(text, "rule %d of ", (int)wire_get_integer(step, "pos", 0));
-    g_string_append_printf(text, "%s: %s\n", wire_get_string(step, "target", ""),
-                           wire_get_string(step, "rule", ""));
+    if (step->given.pos)
+        g_string_append_printf(text, "rule %d of ", (int)step->pos);
+    g_string_append_printf(text, "%s: %s\n", step->target, step->rule);
 }
 
 char *firewall_verdict_text(const json_t *checked)
 {
-    GString *text = g_string_new(wire_get_string(checked, "verdict", ""));
-    append_rule(g_string_append(text, " by "), checked);
-    g_string_append_printf(text, "  from %s to %s\n", wire_get_string(checked, "source", ""),
-                           wire_get_string(checked, "dest", ""));
+    const FirewallCheckResult packet = firewall_check_result(checked);
+    const FirewallStepItem deciding = firewall_step_item(checked);
+    GString *text = g_string_new(deciding.verdict);
+    append_rule(g_string_append(text, " by "), &deciding);
+    g_string_append_printf(text, "  from %s to %s\n", packet.source, packet.dest);
 
-    JSON_EACH (step, json_object_get(checked, "steps")) {
-        g_string_append_printf(text, "  %s %s: %s, ", wire_get_string(step, "at", ""),
-                               wire_get_string(step, "direction", ""),
-                               wire_get_string(step, "verdict", ""));
-        append_rule(text, step);
+    WIRE_EACH (firewall_step_item, step, packet.steps) {
+        g_string_append_printf(text, "  %s %s: %s, ", step.at, step.direction, step.verdict);
+        append_rule(text, &step);
     }
     return g_string_free(text, FALSE);
 }

@@ -41,7 +41,7 @@ typedef struct {
 
 bool issue_has_severity(const json_t *issue, const char *severity)
 {
-    return g_str_equal(wire_get_string(issue, "severity", ""), severity);
+    return g_str_equal(issue_of(issue).severity, severity);
 }
 
 bool issue_is_error_or_warning(const json_t *issue)
@@ -99,14 +99,14 @@ void issue_set_remedy(json_t *issue, const json_t *finding)
 
 char *issue_digest(const json_t *issue)
 {
-    return g_strdup_printf("%x-%.0f", g_str_hash(wire_get_string(issue, "key", "")),
-                           wire_get_number(issue, "time", 0));
+    const Issue line = issue_of(issue);
+    return g_strdup_printf("%x-%.0f", g_str_hash(line.key), line.time);
 }
 
 /* Steals the issue, and returns it borrowed. */
 static json_t *add_issue(const Collector *self, json_t *issue)
 {
-    json_object_set_new(self->issues, wire_get_string(issue, "key", ""), issue);
+    json_object_set_new(self->issues, issue_of(issue).key, issue);
     return issue;
 }
 
@@ -426,19 +426,19 @@ static json_t *describe_report(const Collector *self, const Report *report, cons
 /* Adds a further report of the issue's cause. */
 static void merge_report(json_t *issue, const Report *report)
 {
+    const Issue first = issue_of(issue);
     const ProblemItem *problem = &report->problem;
-    if (g_str_equal(wire_get_string(issue, "text", ""), problem->text))
+    if (g_str_equal(first.text, problem->text))
         issue_add_symptom(issue, json_sprintf("on %s", report->node->name));
     else
         issue_add_symptom(issue, json_sprintf("%s: %s", report->node->name, problem->text));
 
-    const bool has_other_object =
-        !g_str_equal(wire_get_string(issue, "object", ""), problem->object);
+    const bool has_other_object = !g_str_equal(first.object, problem->object);
     if (has_other_object && !report->blame)
-        wire_set_integer(issue, "more", wire_get_integer(issue, "more", 0) + 1);
+        wire_set_integer(issue, "more", first.more + 1);
 
     /* Without its node, an id accepts the problem on all nodes. */
-    const char *finding = wire_get_string(issue, "finding", NULL);
+    const char *finding = first.finding;
     if (finding && !g_str_equal(finding, problem->id))
         wire_set_string_printf(issue, "finding", "%.*s", (int)strcspn(finding, "@"), finding);
 }
@@ -465,7 +465,7 @@ static void add_node_of_failure(const Collector *self, const Report *report, jso
     if (model_node_count(self->model) < 2)
         return;
 
-    const char *known = wire_get_string(issue, "node", "");
+    const char *known = issue_of(issue).node;
     g_auto(GStrv) names = g_strsplit(known, ",", -1);
     if (!g_strv_contains((const char *const *)names, report->node->name))
         wire_set_string_printf(issue, "node", "%s%s%s", known, *known ? "," : "",
@@ -588,7 +588,7 @@ static void add_advice(const Collector *self, FindingItem finding)
     }
 
     issue_add_symptom(issue, wire_json_string_new(finding.text));
-    wire_set_integer(issue, "more", wire_get_integer(issue, "more", 0) + 1);
+    wire_set_integer(issue, "more", issue_of(issue).more + 1);
 }
 
 json_t *issues_list_advice(const Model *model, const json_t *findings)
@@ -683,43 +683,43 @@ static void add_news_of_returned_node(const Collector *self, const ModelNode *no
 
 /* ---- the list ---- */
 
-static int issue_sort_rank(const json_t *issue)
+static int issue_sort_rank(const Issue *issue)
 {
-    const bool is_of_node = g_str_has_prefix(wire_get_string(issue, "key", ""), "down ");
-    const int reach = is_of_node ? 0 : json_object_get(issue, "guests") ? 1 : 2;
+    const bool is_of_node = g_str_has_prefix(issue->key, "down ");
+    const int reach = is_of_node ? 0 : issue->guests ? 1 : 2;
 
-    if (issue_has_severity(issue, "error"))
+    if (g_str_equal(issue->severity, "error"))
         return reach;
-    if (issue_has_severity(issue, "warning"))
+    if (g_str_equal(issue->severity, "warning"))
         return 3 + reach;
-    return issue_has_severity(issue, "past") ? 6 : 7;
+    return g_str_equal(issue->severity, "past") ? 6 : 7;
 }
 
 static int compare_issues(gconstpointer a, gconstpointer b)
 {
-    const json_t *x = *(json_t *const *)a, *y = *(json_t *const *)b;
-    double newer = wire_get_number(y, "time", 0) - wire_get_number(x, "time", 0);
-    return issue_sort_rank(x) != issue_sort_rank(y) ? issue_sort_rank(x) - issue_sort_rank(y)
-                                                    : (newer > 0) - (newer < 0);
+    const Issue *x = a, *y = b;
+    const double newer = y->time - x->time;
+    const int ranks = issue_sort_rank(x) - issue_sort_rank(y);
+    return ranks ? ranks : (newer > 0) - (newer < 0);
 }
 
 static json_t *list_in_order(const Collector *self)
 {
-    g_autoptr(GPtrArray) sorted = g_ptr_array_new();
+    g_autoptr(GArray) sorted = g_array_new(FALSE, FALSE, sizeof(Issue));
     JSON_MEMBERS (key, issue, self->issues) {
         g_autofree char *digest = issue_digest(issue);
+        const Issue line = issue_of(issue);
         if (!json_object_get(self->context->hidden, digest))
-            g_ptr_array_add(sorted, issue);
+            g_array_append_val(sorted, line);
     }
-    g_ptr_array_sort(sorted, compare_issues);
+    g_array_sort(sorted, compare_issues);
 
     json_t *issues = json_array();
-    PTR_EACH (json_t, issue, sorted) {
-        const int more = (int)wire_get_integer(issue, "more", 0);
-        if (more)
-            wire_set_string_printf(issue, "name", "%s +%d", wire_get_string(issue, "name", ""),
-                                   more);
-        json_array_append(issues, issue);
+    ARRAY_EACH (const Issue, issue, sorted) {
+        if (issue->more)
+            wire_set_string_printf(issue->json, "name", "%s +%d", issue->name,
+                                   (int)issue->more);
+        json_array_append(issues, issue->json);
     }
     return issues;
 }

@@ -3,7 +3,8 @@
  * It adds only what a client alone can know: the nodes that it cannot reach, and what has
  * happened since its user's last visit. The doctor's advice comes last.
  *
- * An issue is a JSON object. Only its first five members are always present.
+ * An issue is a JSON object, which issue_of() reads. Only its first five members are always
+ * present.
  *
  *   key       identifies it while it lasts
  *   severity  error or warning: it is open. past: it happened since the last visit.
@@ -16,6 +17,7 @@
  *   guests    those that it hits: a key for each -> its name
  *   time      since when, in seconds since 1970
  *   also      texts of the other problems with the same cause
+ *   more      how many further objects it stands for
  *   remedy    what to do, in words; hint: the same in a few
  *   command   the remedy as a command, for people and their shells
  *   remedy_call  the remedy that Enter opens (backend/wire/remedy.h). Its `guest` may be a list
@@ -27,7 +29,18 @@
  *   log       the task whose log has the reason; log_node: the index of its node */
 #pragma once
 
+#include "backend/wire/struct.h"
 #include "tui/model/model.h"
+
+/* clang-format off */
+#define ISSUE_MEMBERS(X)                                                                       \
+    X(TEXT, key) X(TEXT, severity) X(TEXT, name) X(TEXT, cause) X(TEXT, text) X(STRING, lead)  \
+    X(TEXT, node) X(JSON, guests) X(NUMBER, time) X(JSON, also) X(INTEGER, more)               \
+    X(STRING, remedy) X(STRING, hint) X(STRING, command) X(JSON, remedy_call) X(STRING, page)  \
+    X(STRING, storage) X(STRING, run_on) X(STRING, finding) X(JSON, tasks) X(TEXT, object)     \
+    X(INTEGER, teller) X(STRING, log) X(INTEGER, log_node)
+/* clang-format on */
+WIRE_STRUCT(Issue, issue_of, ISSUE_MEMBERS)
 
 #define ISSUE_RESTART_AGENT "systemctl restart gantryd"
 /* Begins the key of a line that stands for all advice of one check. */

@@ -48,7 +48,7 @@ static guint add_guests_of_node(json_t *issue, const Model *model, const ModelNo
 static void describe_lost_node(json_t *issue, const Model *model, const ModelNode *node)
 {
     const guint restored = add_guests_of_node(issue, model, node);
-    json_t *guests = json_object_get(issue, "guests");
+    const json_t *guests = issue_of(issue).guests;
     const int count = (int)json_object_size(guests);
 
     if (!count && restored) {
@@ -268,7 +268,7 @@ static void describe_fenced_guests(const Model *model, json_t *issue)
     if (!count)
         return;
 
-    issue_add_symptom(issue, json_incref(json_object_get(issue, "text")));
+    issue_add_symptom(issue, json_string(issue_of(issue).text));
     wire_set_string_printf(issue, "text",
                            "No quorum, so these HA guests are stopped:%s%s. Other "
                            "guests keep running, but the cluster is read-only",

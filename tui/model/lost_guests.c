@@ -15,6 +15,7 @@
  * The lost node may become known only after its guests. Their reports are queued here until
  * then. */
 #include "backend/wire/message.h"
+#include "backend/wire/params/results.h"
 #include "tui/model/duplicates.h"
 
 #define REPORTER "(reporter)" /* key in a queued report: the index of the reporting node */
@@ -48,11 +49,12 @@ static void copy_cluster_name_from_peer_node(Model *model, ModelNode *node,
 static void apply_lost_guest_report(Model *model, ModelNode *node, guint reporter,
                                     const json_t *json)
 {
+    const ClusterGuestItem guest = cluster_guest_item(json);
     ModelGuest key;
     copy_cluster_name_from_peer_node(model, node, model_node_at(model, reporter));
     if (node->connection == MODEL_CONNECTION_UP ||
         !model_init_inventory_lookup_key(&key, node->base.node, OBJECT_GUEST,
-                                         wire_get_string(json, "id", NULL)))
+                                         WIRE_OR(guest, id, NULL)))
         return;
 
     ModelObject *object = g_hash_table_lookup(model->index[OBJECT_GUEST], &key);
@@ -76,7 +78,8 @@ static void apply_lost_guest_report(Model *model, ModelNode *node, guint reporte
 
 void model_add_guest_of_offline_node(Model *model, guint reporter, const json_t *json)
 {
-    const char *name = wire_get_string(json, "node", NULL);
+    const ClusterGuestItem guest = cluster_guest_item(json);
+    const char *name = WIRE_OR(guest, node, NULL);
     ModelNode *node = name ? find_node(model, reporter, name) : NULL;
     if (node) {
         apply_lost_guest_report(model, node, reporter, json);
@@ -95,7 +98,7 @@ void offline_node_drop_queued_guests(Model *model, guint reporter, const char *i
     for (guint i = model->waiting->len; i-- > 0;) {
         const json_t *report = model->waiting->pdata[i];
         if (wire_get_integer(report, REPORTER, 0) == reporter &&
-            (!id || g_str_equal(wire_get_string(report, "id", ""), id)))
+            (!id || g_str_equal(cluster_guest_item(report).id, id)))
             g_ptr_array_remove_index_fast(model->waiting, i);
     }
 }
@@ -105,8 +108,7 @@ void offline_node_add_queued_guests(Model *model, ModelNode *node)
     for (guint i = model->waiting->len; i-- > 0;) {
         const json_t *report = model->waiting->pdata[i];
         guint reporter = (guint)wire_get_integer(report, REPORTER, 0);
-        const ModelNode *found =
-            find_node(model, reporter, wire_get_string(report, "node", ""));
+        const ModelNode *found = find_node(model, reporter, cluster_guest_item(report).node);
         if (!found || found != node)
             continue;
 

@@ -2,6 +2,7 @@
 #include "backend/base/text.h"
 #include "backend/wire/message.h"
 #include "backend/wire/remedy.h"
+#include "backend/wire/struct.h"
 #include "tui/model/fields.h"
 
 #include <math.h>
@@ -97,16 +98,20 @@ static bool set_string_list(char **member, const json_t *value)
     return update_interned_string(member, words->str);
 }
 
+/* An item of a node's `drivers`. */
+#define DRIVER_REPORT(X) X(STRING, name) X(STRING, state) X(STRING, reason)
+WIRE_STRUCT(DriverReport, driver_report, DRIVER_REPORT)
+
 /* Lists only the drivers that have a problem: "kvm stale: does not answer". */
 static bool set_driver_problems_text(char **member, const json_t *value)
 {
     g_autoptr(GString) words = g_string_new(NULL);
-    JSON_EACH (item, value) {
-        const char *state = wire_get_string(item, "state", "ok");
+    WIRE_EACH (driver_report, item, value) {
+        const char *state = WIRE_OR(item, state, "ok");
         if (strcmp(state, "ok") == 0 || words->len > TEXT_MAX)
             continue;
-        text_append_item(words, "; ", "%s %s: %s", wire_get_string(item, "name", "?"), state,
-                         wire_get_string(item, "reason", "no reason given"));
+        text_append_item(words, "; ", "%s %s: %s", WIRE_OR(item, name, "?"), state,
+                         WIRE_OR(item, reason, "no reason given"));
     }
 
     return update_interned_string(member, words->str);

@@ -1,5 +1,6 @@
 /* Applies the updates from the nodes' watches. */
 #include "backend/wire/message.h"
+#include "tui/model/delta.h"
 #include "tui/model/duplicates.h"
 #include "tui/model/model_private.h"
 
@@ -41,12 +42,12 @@ static void update_node_fields_from_json(Model *model, ModelNode *node, const js
 
 static void apply_object_delta(Model *model, guint index, const json_t *json)
 {
+    const DeltaKey named = delta_key(json);
     ObjectKind kind;
-    const char *id = wire_get_string(json, "id", NULL);
-    if (!object_kind_from_name(wire_get_string(json, "kind", ""), &kind)) {
+    if (!object_kind_from_name(named.kind, &kind)) {
         /* A guest's JSON has its type, vm or ct, in "kind" instead of the object kind. */
         GuestKind guest_kind;
-        if (!guest_kind_from_name(wire_get_string(json, "kind", ""), &guest_kind))
+        if (!guest_kind_from_name(named.kind, &guest_kind))
             return;
         kind = OBJECT_GUEST;
     }
@@ -61,7 +62,7 @@ static void apply_object_delta(Model *model, guint index, const json_t *json)
     }
 
     ModelGuest key;
-    if (!model_init_inventory_lookup_key(&key, index, kind, id))
+    if (!model_init_inventory_lookup_key(&key, index, kind, named.id))
         return;
     ModelObject *object = g_hash_table_lookup(model->index[kind], &key);
     gboolean fresh = !object;
@@ -95,17 +96,18 @@ static void apply_object_delta(Model *model, guint index, const json_t *json)
 
 static void apply_object_removal(Model *model, guint index, const json_t *json)
 {
+    const DeltaKey named = delta_key(json);
     ObjectKind kind;
-    if (!object_kind_from_name(wire_get_string(json, "kind", ""), &kind) || kind == OBJECT_NODE)
+    if (!object_kind_from_name(named.kind, &kind) || kind == OBJECT_NODE)
         return;
     if (kind == OBJECT_LOST_GUEST) {
-        offline_node_drop_queued_guests(model, index, wire_get_string(json, "id", ""));
+        offline_node_drop_queued_guests(model, index, WIRE_OR(named, id, ""));
         return;
     }
 
     ModelGuest key;
     ModelObject *object = NULL;
-    if (model_init_inventory_lookup_key(&key, index, kind, wire_get_string(json, "id", NULL)))
+    if (model_init_inventory_lookup_key(&key, index, kind, named.id))
         object = g_hash_table_lookup(model->index[kind], &key);
     if (object && !inventory_defer_removal_if_migrating(model, object))
         model_remove_object(model, object);
@@ -130,10 +132,11 @@ ModelApply model_apply_inventory_delta(Model *model, guint index, const json_t *
     ModelNode *node = model_node_at(model, index);
     if (!node)
         return MODEL_FOREIGN;
+    const WatchDelta delta = watch_delta(params);
     NodeWatch *watch = &model->watches[index];
-    if (!watch->watch || wire_get_integer(params, "watch", 0) != watch->watch)
+    if (!watch->watch || delta.watch != watch->watch)
         return MODEL_FOREIGN;
-    gint64 seq = wire_get_integer(params, "seq", -1);
+    gint64 seq = WIRE_OR(delta, seq, -1);
     if (watch->seq && seq != watch->seq + 1) {
         watch->watch = 0;
         return MODEL_GAP;
@@ -146,12 +149,12 @@ ModelApply model_apply_inventory_delta(Model *model, guint index, const json_t *
     }
 
     /* Removals first: an object that was removed and re-added is in both lists. */
-    JSON_EACH (item, json_object_get(params, "gone"))
+    JSON_EACH (item, delta.gone)
         apply_object_removal(model, index, item);
-    JSON_EACH (item, json_object_get(params, "objects"))
+    JSON_EACH (item, delta.objects)
         apply_object_delta(model, index, item);
     drop_excess_events(model);
-    if (watch->snapshot && wire_get_boolean(params, "ready", FALSE)) {
+    if (watch->snapshot && delta.ready) {
         watch->snapshot = FALSE;
         node->ready = TRUE;
         /* Objects missing from the snapshot disappeared while no watch was open. */

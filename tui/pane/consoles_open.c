@@ -4,6 +4,7 @@
 #include "backend/base/io.h"
 #include "backend/base/source.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/results.h"
 #include "tui/connection/local.h"
 
 #include <fcntl.h>
@@ -68,7 +69,7 @@ static void on_console_stream_reply(const json_t *result, const GError *failure,
         return;
     }
 
-    stream->id = g_strdup(wire_get_string(result, "stream", NULL));
+    stream->id = g_strdup(guest_console_result(result).stream);
     if (!stream->id) {
         wire_error_set(&error, WIRE_ERROR_FAILED,
                        "node %s answered without a stream for the console", stream->node);
@@ -210,11 +211,10 @@ static void on_console_exit_status(const json_t *result, const GError *failure, 
     ConsoleStream *stream = user;
     stream->call_client = NULL;
 
-    gint64 status = wire_get_integer(result, "exit", 0);
-    g_autofree char *reason =
-        g_strdup(failure ? failure->message : wire_get_string(result, "error", NULL));
-    if (!reason && status != 0)
-        reason = g_strdup_printf("its program ended with status %" G_GINT64_FORMAT, status);
+    const StreamWaitResult end = stream_wait_result(result);
+    g_autofree char *reason = g_strdup(failure ? failure->message : end.error);
+    if (!reason && end.exit != 0)
+        reason = g_strdup_printf("its program ended with status %" G_GINT64_FORMAT, end.exit);
     stream->ended(reason, stream->tab);
 }
 

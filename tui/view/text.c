@@ -1,5 +1,6 @@
 /* Pages of read-only text: a guest's definition, and a node's hardware. */
 #include "backend/wire/message.h"
+#include "backend/wire/params/results.h"
 #include "tui/app/console_private.h"
 #include "tui/app/summary/describe_node.h"
 #include "tui/widget/panel.h"
@@ -126,7 +127,7 @@ static const char *const *text_view_key_hints(gpointer data)
 static void load_definition_into_pager(Pager *pager, const json_t *answer,
                                        const GlyphSet *glyphs)
 {
-    pager_set_text(pager, wire_get_string(answer, "text", ""));
+    pager_set_text(pager, guest_definition_result(answer).text);
 }
 
 static gpointer open_guest_definition_view(Console *console, const InventoryRef *subject)

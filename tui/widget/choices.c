@@ -29,29 +29,29 @@ void choices_clear(Choices *choices)
 void choices_set_labels(Choices *choices, const json_t *offers)
 {
     g_clear_pointer(&choices->about, json_decref);
-    JSON_EACH (offer, offers) {
-        const char *word = wire_get_string(offer, "value", NULL);
-        if (!word ||
-            !(wire_get_string(offer, "label", NULL) || wire_get_string(offer, "note", NULL)))
+    WIRE_EACH (choice_offer, offer, offers) {
+        if (!offer.value || !(offer.label || offer.note))
             continue;
 
         if (!choices->about)
             choices->about = json_object();
-        json_object_set(choices->about, word, offer);
+        json_object_set(choices->about, offer.value, offer.json);
     }
 }
 
 const char *choices_label_for_value(const Choices *choices, const char *word)
 {
-    return wire_get_string(json_object_get(choices->about, word), "label",
-                           *word           ? word
-                           : choices->none ? "none"
-                                           : "default");
+    const ChoiceOffer offer = choice_offer(json_object_get(choices->about, word));
+    if (offer.label)
+        return offer.label;
+    if (*word)
+        return word;
+    return choices->none ? "none" : "default";
 }
 
 const char *choices_note_for_value(const Choices *choices, const char *word)
 {
-    return wire_get_string(json_object_get(choices->about, word), "note", NULL);
+    return choice_offer(json_object_get(choices->about, word)).note;
 }
 
 void choices_set_from_json(Choices *choices, const json_t *offers, bool with_default)
@@ -65,8 +65,8 @@ void choices_set_from_json(Choices *choices, const json_t *offers, bool with_def
         g_ptr_array_add(choices->words, g_strdup(""));
 
     g_autoptr(GHashTable) seen = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
-    JSON_EACH (offer, offers) {
-        const char *word = wire_get_string(offer, "value", json_string_value(offer));
+    WIRE_EACH (choice_offer, offer, offers) {
+        const char *word = WIRE_OR(offer, value, json_string_value(offer.json));
         if (word && *word && g_hash_table_add(seen, g_strdup(word)))
             g_ptr_array_add(choices->words, g_strdup(word));
     }

@@ -10,10 +10,15 @@
  * F4 opens the list: it grows and takes the keys, and typing searches the details too. */
 #pragma once
 
+#include "backend/wire/struct.h"
 #include "tui/widget/input.h"
 #include "tui/widget/picker_list.h"
 
 #include <jansson.h>
+
+/* An offer that is more than a word. withdrawn: this fixed choice is not listed. */
+#define CHOICE_OFFER(X) X(STRING, value) X(STRING, label) X(STRING, note) X(BOOLEAN, withdrawn)
+WIRE_STRUCT(ChoiceOffer, choice_offer, CHOICE_OFFER)
 
 enum { CHOICES_OPEN_KEY = K_F1 + 3 };
 

@@ -6,6 +6,7 @@
 #include "backend/wire/message.h"
 #include "backend/wire/values/size_text.h"
 #include "tui/model/parameter.h"
+#include "tui/widget/choices.h"
 
 #include <string.h>
 
@@ -432,7 +433,7 @@ void field_set_choices(const MethodForm *form, Field *field, const json_t *offer
     SPLIT_EACH (word, fixed, "|") {
         const json_t *offer =
             wire_array_find(json_object_get(offers, row->name), "value", word);
-        if (!json_is_true(json_object_get(offer, "withdrawn")))
+        if (!choice_offer(offer).withdrawn)
             json_array_append_new(own, json_string(word));
     }
     if (is_type_of_new_guest(form, row))
@@ -510,7 +511,7 @@ static bool defaults_to_first_choice(const Field *field, const MethodFormSetup *
         return false;
 
     const json_t *first = json_array_get(json_object_get(setup->offers, field->row->name), 0);
-    if (g_strcmp0(json_string_value(json_object_get(first, "value")), "") == 0)
+    if (g_strcmp0(choice_offer(first).value, "") == 0)
         return false;
 
     WireNames names = wire_parameter_get_object_kind(field->row);

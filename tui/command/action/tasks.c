@@ -26,15 +26,14 @@ static void mark_partial_tasks(json_t *tasks)
 static json_t *drop_children(json_t *tasks)
 {
     g_autoptr(json_t) by_id = json_object();
-    JSON_EACH (task, tasks)
-        (void)json_object_set(by_id, wire_get_string(task, "id", ""), task);
+    WIRE_EACH (task_item, task, tasks)
+        (void)json_object_set(by_id, WIRE_OR(task, id, ""), task.json);
 
     json_t *rest = json_array();
-    JSON_EACH (task, tasks) {
-        const TaskItem parent =
-            task_item(json_object_get(by_id, wire_get_string(task, "parent", "")));
-        if (!task_is_child_of(task, parent.id, parent.owner))
-            (void)json_array_append(rest, task);
+    WIRE_EACH (task_item, task, tasks) {
+        const TaskItem parent = task_item(json_object_get(by_id, WIRE_OR(task, parent, "")));
+        if (!task_is_child_of(task.json, parent.id, parent.owner))
+            (void)json_array_append(rest, task.json);
     }
     return rest;
 }
@@ -96,7 +95,7 @@ static gboolean may_have_children_elsewhere(const TaskItem *task)
     if (!guest_id_parse(WIRE_OR(*task, object, ""), &kind, &number))
         return TRUE;
 
-    const json_t *params = json_object_get(task->json, "params");
+    const json_t *params = task_show_result(task->json).params;
     if (json_array_size(json_object_get(params, "volumes_elsewhere")) > 0)
         return TRUE;
 

@@ -1,6 +1,7 @@
 /* schedule run, and the job-run commands. The call only stores a request, which each node of
  * the schedule then serves with a task of its own. */
 #include "backend/base/text.h"
+#include "backend/wire/params/results.h"
 #include "backend/wire/params/schedule.h"
 #include "backend/wire/task.h"
 #include "backend/wire/values/schedule_progress.h"
@@ -20,7 +21,7 @@ static json_t *read_schedule(const CommandContext *cmd, Connection *connection,
     if (!list)
         return NULL;
 
-    const json_t *row = wire_array_find(json_object_get(list, "schedules"), "name", name);
+    const json_t *row = wire_array_find(schedule_list_result(list).schedules, "name", name);
     if (!row)
         return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "%s was removed during its run",
                               name);
@@ -84,7 +85,7 @@ static gboolean await_runs(const CommandContext *cmd, Connection *connection, co
         if (!row)
             return FALSE;
 
-        const json_t *runs = json_object_get(row, "runs");
+        const json_t *runs = schedule_item(row).runs;
         if (!runs) {
             command_print_notice(
                 "%s is started, but this node must be upgraded to wait for it: "

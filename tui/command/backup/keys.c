@@ -1,5 +1,6 @@
 #include "tui/command/backup/keys.h"
 
+#include "backend/wire/action/plan.h"
 #include "backend/wire/params/backup.h"
 #include "backend/wire/release/version.h"
 #include "tui/command/action/dry_run.h"
@@ -40,7 +41,7 @@ static gboolean confirm_removal(const CommandContext *cmd, GError **error)
 
     command_print_plan_for_question(cmd, preview);
     const gboolean takes_name = !wire_version_is_older(connection_peer(connection)->agent);
-    if (takes_name && json_array_size(json_object_get(preview, "warnings")) > 0)
+    if (takes_name && plan_of(preview).warnings.count > 0)
         return command_confirm_by_typing_name(cmd, error);
 
     Command removing = *cmd->command;

@@ -134,7 +134,7 @@ static json_t *build_target(const CommandContext *cmd, const char *id, BackupIte
     const ActionStep step = {.method = cmd->method->name, .params = params};
     g_autoptr(json_t) calls = json_pack("[o]", action_step_json(&step));
     const ActionTarget target = {.name = *backup.name ? backup.name : id,
-                                 .node = wire_get_string(backup.json, "node", NULL),
+                                 .node = WIRE_OR(backup, node, NULL),
                                  .calls = calls};
     return action_target_json(&target);
 }
@@ -172,7 +172,7 @@ static void print_outcomes(const CommandContext *cmd, const json_t *outcomes)
         STRINGS_EACH (remark, result_notes(outcome.result).remarks)
             command_print_notice("%s: %s", outcome.name, remark);
 
-        const char *guest = wire_get_string(outcome.result, "guest", NULL);
+        const char *guest = backup_restore_result(outcome.result).guest;
         if (guest)
             (void)command_print_line(cmd, "%s", guest);
     }

@@ -1,4 +1,5 @@
 /* cluster status: one node's view of the cluster, in human-readable form. */
+#include "backend/wire/params/cluster.h"
 #include "backend/wire/params/results.h"
 #include "tui/command/context.h"
 #include "tui/command/output.h"
@@ -122,8 +123,8 @@ gboolean command_cluster_status(const CommandContext *cmd, GError **error)
     g_autoptr(GString) text = g_string_new(NULL);
     g_autoptr(json_t) nodes = build_node_rows(status.nodes);
     append_cluster_status_heading(text, status);
-    const char *description = wire_get_string(status.settings, "description", "");
-    if (*description)
+    const char *description = cluster_settings_set_params(status.settings).description;
+    if (description && *description)
         g_string_append_printf(text, "%s\n", description);
     g_autofree char *device = qdevice_describe(status.device);
     if (device)

@@ -12,7 +12,7 @@ gboolean command_ha_freeze(const CommandContext *cmd, GError **error)
                          cmd, json_incref(freeze),
                          "%s\nNo guest fails over until then. 'gantry ha thaw' ends it "
                          "sooner.",
-                         wire_get_string(freeze, "text", ""));
+                         ha_freeze_result(freeze).text);
 }
 
 gboolean command_ha_preview(const CommandContext *cmd, GError **error)
@@ -58,7 +58,7 @@ gboolean command_replica_test(const CommandContext *cmd, GError **error)
 
     WIRE_EACH (replica_item, row, replica_list_result(list).replicas) {
         wire_set_nonempty_string(row.json, "id", row.guest);
-        if (!command_id_or_name_matches(row.json, guest) || !json_object_get(row.json, "age"))
+        if (!command_id_or_name_matches(row.json, guest) || !row.given.age)
             continue;
 
         if (!client_select_node(cmd->client, WIRE_OR(row, node, ""), error))

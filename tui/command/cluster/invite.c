@@ -16,9 +16,6 @@
 #define INVITATION(X)                                                                          \
     X(TEXT, code) X(TEXT, cluster) X(TEXT, address) X(TEXT, task) X(INTEGER, seconds)
 WIRE_STRUCT(Invitation, invitation_of, INVITATION)
-/* The result of the task that waits for an invited node to join the cluster. */
-#define JOINED(X) X(TEXT, joined) X(TEXT, address)
-WIRE_STRUCT(Joined, joined_of, JOINED)
 
 enum {
     POLL_INTERVAL = 100 /* ms */,
@@ -43,7 +40,7 @@ static gboolean withdraw_invitation(const CommandContext *cmd, Connection *membe
     if (task_state_of(ended) != TASK_DONE)
         return TRUE;
 
-    const Joined result = joined_of(task_result_of(ended));
+    const ClusterInviteResult result = cluster_invite_result(task_result_of(ended));
     return wire_fail(error, WIRE_ERROR_STATE,
                      "too late to withdraw the invitation: %s has joined",
                      WIRE_OR(result, joined, "a machine"));
@@ -111,7 +108,7 @@ static gboolean await_joiner(const CommandContext *cmd, Connection *member, cons
 {
     g_autoptr(json_t) ended =
         command_await_task(cmd, member, task, connection_name(member), error);
-    const Joined result = joined_of(task_result_of(ended));
+    const ClusterInviteResult result = cluster_invite_result(task_result_of(ended));
     return ended &&
            command_print_prose_or_data(cmd, json_object(), "%s at %s has joined the cluster\n",
                                        result.joined, result.address);
@@ -229,13 +226,14 @@ static void test_firewall_after_join(const CommandContext *cmd, Connection *join
                                      const json_t *rules, gboolean filtered)
 {
     const gint64 end = g_get_monotonic_time() + (gint64)RULES_WITHIN * G_USEC_PER_SEC;
-    if (!filtered && !wire_get_boolean(rules, "enabled", FALSE))
+    const FirewallListResult wanted = firewall_list_result(rules);
+    if (!filtered && !wanted.enabled)
         return;
 
     do {
         g_autoptr(json_t) own =
             command_send_rpc(cmd, joiner, "firewall.list", json_object(), NULL);
-        if (own && json_equal(json_object_get(own, "digest"), json_object_get(rules, "digest")))
+        if (own && g_strcmp0(firewall_list_result(own).digest, wanted.digest) == 0)
             break;
     } while (g_get_monotonic_time() < end &&
              client_sleep(cmd->client, 5 * POLL_INTERVAL, NULL));

@@ -229,7 +229,7 @@ static gboolean check_release(const char *node, const char *version, GError **er
 static gboolean check_releases(const Join *join, Connection *joiner, GError **error)
 {
     WIRE_EACH (member_item, node, join->status.nodes)
-        if (!check_release(node.name, wire_get_string(node.json, "agent", NULL), error))
+        if (!check_release(node.name, node.agent, error))
             return FALSE;
 
     return check_release(connection_name(joiner), connection_peer(joiner)->agent, error);
@@ -347,9 +347,9 @@ static void append_backup_keys(GString *text, const Join *join, const JoiningNod
 {
     g_autoptr(json_t) answer =
         command_call_rpc(join->cmd, joiner->connection, "backup.keys", NULL, NULL);
-    JSON_EACH (key, json_object_get(answer, "keys"))
+    WIRE_EACH (backup_key_item, key, backup_keys_result(answer).keys)
         g_string_append_printf(text, "\n%s has the backup key %s, which the cluster gets.\n",
-                               joiner->name, wire_get_string(key, "name", ""));
+                               joiner->name, WIRE_OR(key, name, ""));
 }
 
 static void print_plan(const Join *join)
@@ -426,11 +426,12 @@ static gboolean join_node_to_cluster(const Join *join, const JoiningNode *joiner
 void join_warn_if_api_is_off(const CommandContext *cmd, const json_t *member_api,
                              Connection *joiner)
 {
-    if (!wire_get_boolean(member_api, "on", FALSE))
+    if (!api_status_result(member_api).on)
         return;
 
     g_autoptr(json_t) own = command_send_rpc(cmd, joiner, "api.status", json_object(), NULL);
-    if (!wire_get_boolean(own, "on", TRUE))
+    const ApiStatusResult api = api_status_result(own);
+    if (!WIRE_OR(api, on, true))
         command_print_warning("the cluster serves Proxmox VE's API, but %s does not: run "
                               "'gantry api enable' again",
                               connection_name(joiner));
@@ -492,7 +493,7 @@ gboolean join_show_plan_for_invitation(const CommandContext *cmd, const json_t *
                                        Connection *joiner, char *addresses[2], GError **error)
 {
     g_auto(Join) join = cluster_join_state_init(cmd);
-    join.member_name = wire_get_string(offer, "node", "");
+    join.member_name = cluster_invitation_result(offer).node;
     join.status = cluster_status_result(json_incref(json_object_get(offer, "cluster.status")));
     join.interfaces = json_incref(json_object_get(offer, "link.list"));
     join.guests =

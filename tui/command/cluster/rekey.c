@@ -93,7 +93,7 @@ static void warn_of_remaining_guests(const CommandContext *cmd, const char *node
     g_autoptr(json_t) listed = command_send_rpc(cmd, connection, "cluster.guests", NULL, NULL);
     g_autoptr(GString) names = g_string_new(NULL);
     guint count = 0;
-    WIRE_EACH (cluster_guest_item, guest, json_object_get(listed, "guests")) {
+    WIRE_EACH (cluster_guest_item, guest, cluster_guests_result(listed).guests) {
         if (g_strcmp0(guest.node, node) != 0)
             continue;
 

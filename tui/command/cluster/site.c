@@ -101,7 +101,7 @@ static gboolean run_and_print_guests(const CommandContext *cmd, Connection *conn
     g_autoptr(json_t) ended = NULL;
     const gboolean succeeded =
         command_follow_task(cmd, connection, task_reply(reply).task, &ended, error);
-    const json_t *guests = json_object_get(task_result_of(ended), "guests");
+    const json_t *guests = cluster_site_recover_result(task_result_of(ended)).guests;
     if (!guests)
         return succeeded;
 

@@ -79,10 +79,10 @@ static void collect_guests_from_nodes(const CommandContext *cmd, guint from, jso
         GError *failure = NULL;
         g_autoptr(json_t) answer =
             command_call_node(cmd, i, "guest.list", json_object(), &failure);
-        json_t *listed = json_object_get(answer, "guests");
-        JSON_EACH (guest, listed)
+        JSON_EACH (guest, guest_list_result(answer).guests) {
             wire_set_integer(guest, ANSWERED_BY, i);
-        json_array_extend(guests, listed);
+            json_array_append(guests, guest);
+        }
         if (failure)
             g_ptr_array_add(failures, failure);
     }

@@ -267,7 +267,7 @@ static gboolean import_guest(const Import *import, ImportGuestItem plan, GError 
         return FALSE;
 
     const json_t *result = task_result_of(ended);
-    const char *guest = wire_get_string(result, "guest", "");
+    const char *guest = import_guest_result(result).guest;
     wire_set_nonempty_string(plan.json, "guest", guest);
     json_object_update_new(plan.json, result_notes_json(&(ResultNotes){
                                           .warnings = result_notes(result).warnings}));

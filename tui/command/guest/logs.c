@@ -79,7 +79,7 @@ static const LogSource *choose_source(const CommandContext *cmd, Connection *con
     if (!guest)
         return NULL;
 
-    return wire_get_string(guest, "image", NULL) ? &application : &system_log;
+    return guest_item(guest).image ? &application : &system_log;
 }
 
 gboolean command_guest_logs(const CommandContext *cmd, GError **error)

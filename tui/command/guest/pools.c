@@ -3,6 +3,7 @@
 #include "backend/base/each.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/pool.h"
+#include "backend/wire/params/results.h"
 #include "backend/wire/values/pool_usage.h"
 #include "tui/command/context.h"
 #include "tui/command/output.h"
@@ -45,8 +46,9 @@ static json_t *query_usage(const CommandContext *cmd, GError **error)
 
 static void add_totals(json_t *pool, const json_t *usage)
 {
+    const PoolItem item = pool_item(pool);
     SPLIT_EACH (resource, "cores memory disk", " ") {
-        const gint64 sum = pool_usage_sum(usage, wire_get_string(pool, "pool", ""), resource);
+        const gint64 sum = pool_usage_sum(usage, WIRE_OR(item, pool, ""), resource);
         g_autofree char *limit = g_strconcat("max_", resource, NULL);
         g_autofree char *text =
             pool_usage_format(resource, sum, wire_get_integer(pool, limit, 0));
@@ -89,11 +91,11 @@ gboolean command_pool_usage(const CommandContext *cmd, GError **error)
 
     g_autoptr(json_t) totals = json_array();
     const char *only = pool_usage_params(cmd->params).pool;
-    JSON_EACH (pool, pools) {
-        if (only && !g_str_equal(only, wire_get_string(pool, "pool", "")))
+    WIRE_EACH (pool_item, pool, pools) {
+        if (only && !g_str_equal(only, WIRE_OR(pool, pool, "")))
             continue;
-        add_totals(pool, usage);
-        json_array_append(totals, pool);
+        add_totals(pool.json, usage);
+        json_array_append(totals, pool.json);
     }
 
     command_print_result(cmd, usage);

@@ -1,6 +1,7 @@
 #include "tui/command/guest/tune.h"
 
 #include "backend/wire/params/guest.h"
+#include "backend/wire/params/results.h"
 #include "tui/command/action/dry_run.h"
 #include "tui/command/action/print_plan.h"
 #include "tui/command/steps.h"
@@ -23,7 +24,7 @@ gboolean command_guest_tune(const CommandContext *cmd, GError **error)
         return command_print_plan(cmd, plan);
 
     command_print_plan_lines(cmd, plan);
-    if (json_array_size(json_object_get(plan, "changes")) == 0)
+    if (json_array_size(guest_tune_result(plan).changes) == 0)
         return TRUE;
 
     if (ask_can_prompt_user() && !command_ask_to_continue(cmd, "changed", error))

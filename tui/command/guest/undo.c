@@ -2,6 +2,7 @@
 
 #include "backend/wire/action/action.h"
 #include "backend/wire/action/undo_plan.h"
+#include "backend/wire/params/results.h"
 #include "backend/wire/params/undo.h"
 #include "backend/wire/task.h"
 #include "backend/wire/values/accept.h"
@@ -14,10 +15,6 @@
 
 #define ARGUMENTS(X) X(STRING, guest) X(STRING, entry) X(BOOLEAN, plan) X(BOOLEAN, undo)
 WIRE_STRUCT(UndoArguments, undo_arguments, ARGUMENTS)
-
-/* Of a firewall's change. trial: it is reverted unless it is confirmed. */
-#define CHANGED(X) X(STRING, trial)
-WIRE_STRUCT(Changed, changed_of, CHANGED)
 
 /* guest may be NULL. */
 static Connection *find_node(const CommandContext *cmd, const char *guest, GError **error)
@@ -103,8 +100,8 @@ static gboolean confirm_firewall(const CommandContext *cmd, const json_t *result
 {
     const char *trial = NULL;
     WIRE_EACH (action_outcome, outcome, action_result(result).targets)
-        if (changed_of(outcome.result).trial)
-            trial = changed_of(outcome.result).trial;
+        if (firewall_set_result(outcome.result).trial)
+            trial = firewall_set_result(outcome.result).trial;
     if (!trial)
         return TRUE;
 
@@ -143,7 +140,7 @@ static gboolean await_undo(const CommandContext *cmd, const json_t *reply, json_
     if (!confirm_firewall(cmd, result, error))
         return FALSE;
 
-    (void)json_object_set(plan, "targets", json_object_get(result, "targets"));
+    (void)json_object_set_new(plan, "targets", json_deep_copy(action_result(result).targets));
     if (!failure)
         return command_print_prose_or_data(cmd, json_incref(plan), "The change is %s.\n",
                                            is_redo ? "made again" : "undone");

@@ -50,7 +50,7 @@ void unreached_add_guests(const CommandContext *cmd, json_t *rows)
 
         g_autoptr(json_t) answer =
             command_call_node(cmd, i, "cluster.guests", json_object(), NULL);
-        const json_t *guests = json_object_get(answer, "guests");
+        const json_t *guests = cluster_guests_result(answer).guests;
         WIRE_EACH (cluster_guest_item, guest, guests)
             if (json_object_get(unreached, WIRE_OR(guest, node, "")))
                 json_array_append_new(rows, make_row(cmd, guest.json));

@@ -85,9 +85,9 @@ gboolean command_guest_top(const CommandContext *cmd, GError **error)
 
     g_autoptr(json_t) all = command_query_all_nodes(cmd);
     g_autoptr(GPtrArray) running = g_ptr_array_new();
-    JSON_EACH (guest, all)
-        if (g_str_equal(wire_get_string(guest, "state", ""), "running"))
-            g_ptr_array_add(running, guest);
+    WIRE_EACH (guest_item, guest, all)
+        if (g_strcmp0(guest.state, "running") == 0)
+            g_ptr_array_add(running, guest.json);
     g_ptr_array_sort(running, compare_waits);
 
     g_autoptr(json_t) rows = json_array();

@@ -6,6 +6,7 @@
 #include "backend/base/error_reason.h"
 #include "backend/base/text_file.h"
 #include "backend/wire/params/firewall.h"
+#include "backend/wire/params/results.h"
 #include "tui/command/extra_parameters.h"
 #include "tui/command/steps.h"
 #include "tui/command/warning.h"
@@ -59,21 +60,17 @@ json_t *firewall_fetch_rules(const CommandContext *cmd, const char *target, GErr
 
 /* ---- the trial ---- */
 
-#define TRIAL(X)                                                                               \
-    X(STRING, id) X(STRINGS, nodes) X(BOOLEAN, in_force) X(INTEGER, left) X(NUMBER, age)
-WIRE_STRUCT(Trial, trial_of, TRIAL)
-
-/* Returns a new reference to the node's unconfirmed firewall change, or JSON null if none. */
+/* Returns a copy of the node's unconfirmed firewall change, or JSON null if none. */
 static json_t *fetch_trial(const CommandContext *cmd, Connection *connection, GError **error)
 {
     g_autoptr(json_t) status =
         command_call_rpc(cmd, connection, "firewall.status", NULL, error);
-    return json_incref(json_object_get(status, "trial"));
+    return json_deep_copy(firewall_status_result(status).trial);
 }
 
 /* Waits until the node has applied the provisional rules; they take time to propagate. */
 static gboolean await_rules_applied(const CommandContext *cmd, Connection *connection,
-                                    const Trial *trial, GError **error)
+                                    const FirewallTrialStatus *trial, GError **error)
 {
     const gint64 end = g_get_monotonic_time() + trial->left * G_USEC_PER_SEC;
     while (g_get_monotonic_time() < end) {
@@ -81,7 +78,7 @@ static gboolean await_rules_applied(const CommandContext *cmd, Connection *conne
         if (!there)
             return FALSE;
 
-        const Trial seen = trial_of(there);
+        const FirewallTrialStatus seen = firewall_trial_status(there);
         if (seen.in_force && g_strcmp0(seen.id, trial->id) == 0)
             return TRUE;
         if (!client_sleep(cmd->client, POLL_INTERVAL, error))
@@ -102,7 +99,7 @@ static double read_proc_field(const char *path, int field)
     return (int)g_strv_length(fields) > field ? g_ascii_strtod(fields[field], NULL) : 0;
 }
 
-static gboolean ssh_login_began_after_rule_change(const Trial *trial)
+static gboolean ssh_login_began_after_rule_change(const FirewallTrialStatus *trial)
 {
     g_autofree char *leader = g_strdup_printf("/proc/%d/stat", (int)getsid(0));
     double began = read_proc_field(leader, START_TIME_FIELD) / (double)sysconf(_SC_CLK_TCK);
@@ -112,8 +109,8 @@ static gboolean ssh_login_began_after_rule_change(const Trial *trial)
 
 /* Asks the user to confirm that logins still work. This is needed on the agent's local socket,
  * which works under any rules. */
-static gboolean ask_whether_login_still_works(const CommandContext *cmd, const Trial *trial,
-                                              GError **error)
+static gboolean ask_whether_login_still_works(const CommandContext *cmd,
+                                              const FirewallTrialStatus *trial, GError **error)
 {
     g_autofree char *question = g_strdup_printf(
         "The new rules are in force. The node itself cannot check that you can still log in: "
@@ -134,12 +131,14 @@ static gboolean ask_whether_login_still_works(const CommandContext *cmd, const T
 /* A node that has dropped out of the cluster gets the new firewall rules when it returns. */
 static gboolean is_node_lost(Connection *connection, const char *name)
 {
-    return json_is_false(json_object_get(
-        wire_array_find(connection_peer(connection)->peers, "name", name), "member"));
+    const PeerItem peer =
+        peer_item(wire_array_find(connection_peer(connection)->peers, "name", name));
+    return peer.given.member && !peer.member;
 }
 
 static gboolean confirm_firewall_over_new_connection(const CommandContext *cmd,
-                                                     Connection *first, const Trial *trial,
+                                                     Connection *first,
+                                                     const FirewallTrialStatus *trial,
                                                      GError **error)
 {
     g_autoptr(Client) fresh = client_new(cmd->options, error);
@@ -170,7 +169,8 @@ static gboolean confirm_firewall_over_new_connection(const CommandContext *cmd,
 /* Reverts the firewall change without waiting for its timeout. This is possible because
  * established connections still work. */
 static gboolean revert_change(const CommandContext *cmd, Connection *connection,
-                              const Trial *trial, GError **failure, GError **error)
+                              const FirewallTrialStatus *trial, GError **failure,
+                              GError **error)
 {
     WireErrorCode code = wire_error_code(*failure);
     if (code != WIRE_ERROR_UNREACHABLE && code != WIRE_ERROR_CANCELLED)
@@ -197,7 +197,7 @@ static gboolean confirm_firewall_change(const CommandContext *cmd, Connection *c
     if (!json)
         return FALSE;
 
-    const Trial trial = trial_of(json);
+    const FirewallTrialStatus trial = firewall_trial_status(json);
     const char *wanted = firewall_confirm_params(cmd->params).trial;
     if (!trial.id || (wanted && !g_str_equal(wanted, trial.id)))
         return wire_fail(error, WIRE_ERROR_STATE,
@@ -235,7 +235,7 @@ gboolean command_firewall_confirm(const CommandContext *cmd, GError **error)
 gboolean firewall_is_enabled_on_node(const CommandContext *cmd, Connection *connection)
 {
     g_autoptr(json_t) status = command_call_rpc(cmd, connection, "firewall.status", NULL, NULL);
-    return wire_get_boolean(status, "enabled", FALSE);
+    return firewall_status_result(status).enabled;
 }
 
 static gboolean node_accepts_new_connection(const CommandContext *cmd,
@@ -269,8 +269,8 @@ static json_t *await_firewall_rules_after_join(const CommandContext *cmd,
         g_autoptr(json_t) found = fetch_rules(cmd, connection, target, &failure);
         if (failure && wire_error_code(failure) == WIRE_ERROR_TIMEOUT)
             return NULL;
-        if (found && (!like || json_equal(json_object_get(like, "digest"),
-                                          json_object_get(found, "digest"))))
+        if (found && (!like || g_strcmp0(firewall_list_result(like).digest,
+                                         firewall_list_result(found).digest) == 0))
             return g_steal_pointer(&found);
     } while (g_get_monotonic_time() < end &&
              client_sleep(cmd->client, 5 * POLL_INTERVAL, NULL));
@@ -302,11 +302,11 @@ void firewall_check_access_after_join(const CommandContext *cmd, Connection *mem
     const char *name = connection_name(connection);
     g_autofree char *target = g_strconcat("node/", name, NULL);
     g_autoptr(json_t) cluster = fetch_rules(cmd, member, NULL, NULL);
-    if (!filtered && !wire_get_boolean(cluster, "enabled", FALSE))
+    if (!filtered && !firewall_list_result(cluster).enabled)
         return;
 
     g_autoptr(json_t) rules = await_firewall_rules_after_join(cmd, member, target, NULL);
-    if (rules && !wire_get_boolean(rules, "enabled", FALSE)) {
+    if (rules && !firewall_list_result(rules).enabled) {
         if (filtered)
             command_print_notice(
                 "warning: node %s is no longer filtered, as it now has the cluster's settings, "
@@ -335,9 +335,6 @@ void firewall_check_access_after_join(const CommandContext *cmd, Connection *mem
 
 /* ---- changes ---- */
 
-#define CHANGED(X) X(STRING, target) X(STRINGS, warnings) X(STRING, trial)
-WIRE_STRUCT(Changed, changed_of, CHANGED)
-
 /* Makes the change and sets *connection to the node that made it. Takes ownership of params. */
 static json_t *change(const CommandContext *cmd, const char *method, json_t *params,
                       Connection **connection, GError **error)
@@ -353,7 +350,7 @@ static json_t *change(const CommandContext *cmd, const char *method, json_t *par
             return NULL;
     }
 
-    const char *node = wire_get_string(known, "node", NULL);
+    const char *node = firewall_list_result(known).node;
     *connection = firewall_get_node_rpc_connection(cmd, node, error);
     if (!*connection)
         return NULL;
@@ -363,7 +360,7 @@ static json_t *change(const CommandContext *cmd, const char *method, json_t *par
         return NULL;
 
     json_t *answer = command_send_rpc(cmd, *connection, method, json_incref(given), error);
-    STRINGS_EACH (warning, changed_of(answer).warnings)
+    STRINGS_EACH (warning, firewall_set_result(answer).warnings)
         command_print_notice("warning: %s", warning);
     return answer;
 }
@@ -373,7 +370,7 @@ static gboolean confirm_rules_unless_trial_option(const CommandContext *cmd,
                                                   Connection *connection, json_t *answer,
                                                   GError **error)
 {
-    if (!changed_of(answer).trial)
+    if (!firewall_set_result(answer).trial)
         return answer != NULL;
     if (firewall_arguments(cmd->params).trial) {
         command_print_notice(
@@ -419,7 +416,8 @@ gboolean command_firewall_edit(const CommandContext *cmd, GError **error)
         return FALSE;
 
     command_print_reply_warnings(shown);
-    const char *before = wire_get_string(shown, "text", "");
+    const FirewallListResult firewall = firewall_list_result(shown);
+    const char *before = firewall.text;
     const char *offered = *before ? before : "[RULES]\n\n";
     g_autofree char *text = ask_in_editor(offered, "rules.fw", FILE_MAX, error);
     if (!text)
@@ -427,8 +425,7 @@ gboolean command_firewall_edit(const CommandContext *cmd, GError **error)
     if (command_report_if_unchanged(*text ? offered : before, text))
         return TRUE;
 
-    FirewallImportParams params = {wire_get_string(shown, "target", ""), text,
-                                   .digest = wire_get_string(shown, "digest", NULL)};
+    FirewallImportParams params = {firewall.target, text, .digest = firewall.digest};
     for (;;) {
         answer = change(cmd, cmd->method->name, firewall_import_params_json(&params),
                         &connection, &failure);
@@ -587,9 +584,9 @@ static gboolean plan_import(const CommandContext *cmd, GPtrArray *paths, GError 
         return command_print_result(cmd, answers);
 
     PTR_EACH (const char, path, paths)
-        (void)command_print_line(cmd, "%s would get the rules of %s",
-                                 changed_of(json_array_get(answers, EACH_INDEX(path))).target,
-                                 path);
+        (void)command_print_line(
+            cmd, "%s would get the rules of %s",
+            firewall_set_result(json_array_get(answers, EACH_INDEX(path))).target, path);
     return command_print_line(cmd, "This is the plan: nothing was changed.");
 }
 
@@ -614,7 +611,8 @@ gboolean command_firewall_import(const CommandContext *cmd, GError **error)
         g_autoptr(GError) failure = NULL;
         json_t *answer = import_file(cmd, paths->pdata[i], firewall_import_params(cmd->params),
                                      &connection, &failure);
-        if (!answer && changed_of(json_array_get(answers, i - 1)).trial && !arguments.trial)
+        if (!answer && firewall_set_result(json_array_get(answers, i - 1)).trial &&
+            !arguments.trial)
             json_decref(command_send_rpc(cmd, firewall_get_node_rpc_connection(cmd, NULL, NULL),
                                          "firewall.revert", json_object(), NULL));
         for (guint done = 0; !answer && done < confirmed_count; done++)
@@ -634,8 +632,8 @@ gboolean command_firewall_import(const CommandContext *cmd, GError **error)
     if (!command_is_human_output(cmd))
         return command_print_result(cmd, answers);
     PTR_EACH (const char, path, paths)
-        (void)command_print_line(cmd, "%s has the rules of %s",
-                                 changed_of(json_array_get(answers, EACH_INDEX(path))).target,
-                                 path);
+        (void)command_print_line(
+            cmd, "%s has the rules of %s",
+            firewall_set_result(json_array_get(answers, EACH_INDEX(path))).target, path);
     return TRUE;
 }

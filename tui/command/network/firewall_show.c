@@ -3,6 +3,8 @@
 #include "tui/command/network/firewall.h"
 
 #include "backend/wire/params/firewall.h"
+#include "backend/wire/params/results.h"
+#include "backend/wire/task.h"
 #include "tui/command/output.h"
 #include "tui/command/warning.h"
 #include "tui/model/firewall.h"
@@ -12,8 +14,8 @@ enum { FOLLOW_EVERY = 1000 /* ms */ };
 static void print_firewall_remarks(const json_t *answer)
 {
     command_print_reply_warnings(answer);
-    JSON_EACH (remark, json_object_get(answer, "remarks"))
-        command_print_notice("%s", json_string_value(remark));
+    STRINGS_EACH (remark, result_notes(answer).remarks)
+        command_print_notice("%s", remark);
 }
 
 /* ---- rules ---- */
@@ -27,7 +29,7 @@ static json_t *fetch_rules_with_hits(const CommandContext *cmd, GError **error)
     if (!listed)
         return NULL;
 
-    const char *node = wire_get_string(listed, "node", NULL);
+    const char *node = firewall_list_result(listed).node;
     if (node && !firewall_get_node_rpc_connection(cmd, node, error))
         return NULL;
     if (!node && !client_connect_other_nodes(cmd->client, error))
@@ -63,18 +65,16 @@ static void print_rules(const CommandContext *cmd, const json_t *listed)
 
     command_print_notice("%s", state);
     print_firewall_remarks(listed);
-    JSON_EACH (row, rows)
-        if (json_object_get(row, "problem"))
-            command_print_notice("rule %d is not in force: %s",
-                                 (int)wire_get_integer(row, "pos", 0),
-                                 wire_get_string(row, "problem", ""));
+    WIRE_EACH (firewall_rule_item, rule, rows)
+        if (rule.problem)
+            command_print_notice("rule %d is not in force: %s", (int)rule.pos, rule.problem);
 }
 
 gboolean command_firewall_rules(const CommandContext *cmd, GError **error)
 {
     g_autoptr(json_t) listed = fetch_rules_with_hits(cmd, error);
     if (!listed || !command_is_human_output(cmd))
-        return listed && command_print_result(cmd, json_object_get(listed, "rules"));
+        return listed && command_print_result(cmd, firewall_list_result(listed).rules);
     print_rules(cmd, listed);
     return TRUE;
 }
@@ -93,7 +93,7 @@ gboolean command_firewall_show(const CommandContext *cmd, GError **error)
     if (!listed || !command_is_human_output(cmd))
         return listed && command_print_result(cmd, listed);
 
-    command_print_table(cmd, options, json_object_get(listed, "options"));
+    command_print_table(cmd, options, firewall_list_result(listed).options);
     firewall_add_alias_ipset_group_rows(listed, rows);
     if (json_array_size(rows) && command_print_text(cmd, "\n"))
         command_print_table(cmd, names, rows);
@@ -132,7 +132,8 @@ static json_t *fetch_dropped_packets(const CommandContext *cmd, gboolean warns, 
                                  failure->message);
         if (warns && i == 0)
             command_print_reply_warnings(answer);
-        (void)json_array_extend(all, json_object_get(answer, "drops"));
+        JSON_EACH (drop, firewall_drops_result(answer).drops)
+            (void)json_array_append(all, drop);
     }
     return g_steal_pointer(&all);
 }

@@ -1,6 +1,7 @@
 #include "tui/command/network/network.h"
 
 #include "backend/base/each.h"
+#include "backend/wire/params/results.h"
 
 #include <arpa/inet.h>
 #include <string.h>
@@ -43,10 +44,10 @@ static gboolean network_contains(const Network *network, const char *address,
 static const char *find_cidr_of_address(const json_t *links, const char *own)
 {
     g_autofree char *start = g_strconcat(own, "/", NULL);
-    JSON_EACH (link, json_object_get(links, "links"))
-        JSON_EACH (address, json_object_get(link, "addresses"))
-            if (json_is_string(address) && g_str_has_prefix(json_string_value(address), start))
-                return json_string_value(address);
+    WIRE_EACH (link_item, link, link_list_result(links).links)
+        STRINGS_EACH (address, link.addresses)
+            if (g_str_has_prefix(address, start))
+                return address;
     return NULL;
 }
 
@@ -63,10 +64,9 @@ char *network_find_address_in_subnet(const json_t *links, const char *own, const
     if (!parse_cidr(find_cidr_of_address(links, own), &network))
         return NULL;
 
-    JSON_EACH (link, json_object_get(theirs, "links")) {
-        JSON_EACH (address, json_object_get(link, "addresses")) {
-            const char *text = json_string_value(address);
-            if (text && network_contains(&network, text, TRUE))
+    WIRE_EACH (link_item, link, link_list_result(theirs).links) {
+        STRINGS_EACH (text, link.addresses) {
+            if (network_contains(&network, text, TRUE))
                 return g_strndup(text, strcspn(text, "/"));
         }
     }

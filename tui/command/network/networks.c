@@ -3,6 +3,7 @@
  * confirmation, the node reverts the change. Also network test. */
 #include "backend/wire/params/network.h"
 #include "backend/wire/params/results.h"
+#include "backend/wire/task.h"
 #include "tui/command/action/dry_run.h"
 #include "tui/command/context.h"
 #include "tui/command/extra_parameters.h"
@@ -29,21 +30,21 @@ typedef struct {
 /* Takes the network's name from the network.plan reply, since the node names a new bridge. */
 static const char *network_name_from_change_plan(const CommandContext *cmd, const json_t *plan)
 {
-    return wire_get_string(plan, "network", network_plan_params(cmd->params).network);
+    const NetworkPlanResult change = network_plan_result(plan);
+    return WIRE_OR(change, network, network_plan_params(cmd->params).network);
 }
 
 static void print_network_change_plan(const CommandContext *cmd, Connection *connection,
                                       const json_t *plan)
 {
-    g_autoptr(GDateTime) kept =
-        g_date_time_new_from_unix_local(wire_get_integer(plan, "kept", 0));
-    g_autofree char *when = kept && json_object_get(plan, "kept")
+    const NetworkRestorePlanResult change = network_restore_plan_result(plan);
+    g_autoptr(GDateTime) kept = g_date_time_new_from_unix_local(change.kept);
+    g_autofree char *when = kept && change.given.kept
                                 ? g_date_time_format(kept, ", as it worked on %F at %R")
                                 : NULL;
     command_print_prose(cmd, "%s on %s%s:\n\n%s\n",
                         when ? "The network" : network_name_from_change_plan(cmd, plan),
-                        connection_name(connection), when ? when : "",
-                        wire_get_string(plan, "difference", ""));
+                        connection_name(connection), when ? when : "", change.difference);
     command_print_plan_for_question(cmd, plan);
     if (!confirm_arguments(cmd->params).yes)
         return;
@@ -60,7 +61,7 @@ static GPtrArray *list_reconnect_addresses(const CommandContext *cmd, const json
 {
     GPtrArray *addresses = g_ptr_array_new_with_free_func(g_free);
     g_ptr_array_add(addresses, NULL);
-    STRINGS_EACH (text, wire_strings_from_json(json_object_get(plan, "addresses")))
+    STRINGS_EACH (text, network_setup_plan_result(plan).addresses)
         g_ptr_array_add(addresses, g_strndup(text, strcspn(text, "/")));
 
     STRINGS_EACH (text, network_plan_params(cmd->params).options) {
@@ -91,18 +92,18 @@ static TrialState poll_network_trial_state(Trial *trial)
     g_autoptr(json_t) networks =
         client_call(trial->cmd->client, trial->connection, "network.list", json_object(),
                     TRIAL_DEADLINE, NULL);
-    const json_t *found = json_object_get(networks, "trial");
+    const NetworkTrial found = network_trial(network_list_result(networks).trial);
     if (!networks)
         return TRIAL_UNKNOWN;
 
-    trial->seconds_left = (int)wire_get_integer(found, "left", 0);
-    if (wire_get_boolean(found, "in_force", FALSE))
+    trial->seconds_left = (int)found.left;
+    if (found.in_force)
         return TRIAL_OPEN;
 
     g_autoptr(json_t) task =
         client_call(trial->cmd->client, trial->connection, "task.show",
                     command_build_task_id_params(trial->task), TRIAL_DEADLINE, NULL);
-    return json_is_number(json_object_get(task, "ended")) ? TRIAL_OVER : TRIAL_BEGINS;
+    return task_item(task).given.ended ? TRIAL_OVER : TRIAL_BEGINS;
 }
 
 /* Waits until the network change is applied and a new connection to the node works, or its
@@ -232,7 +233,7 @@ gboolean command_network_change(const CommandContext *cmd, GError **error)
 
     g_autoptr(GPtrArray) addresses = list_reconnect_addresses(cmd, plan);
     Trial trial = {cmd, connection, network_name_from_change_plan(cmd, plan),
-                   wire_get_string(begun, "task", ""), addresses};
+                   task_reply(begun).task, addresses};
     return supervise_network_trial(&trial, error);
 }
 

@@ -58,7 +58,7 @@ gboolean command_disk_replace(const CommandContext *cmd, GError **error)
         return FALSE;
 
     json_t *params = command_params_for_method(cmd, cmd->method);
-    json_object_set(params, "id", json_object_get(plan, "id"));
+    wire_set_nonempty_string(params, "id", disk_replace_result(plan).id);
     g_autoptr(json_t) reply =
         command_call_rpc(cmd, connection, cmd->method->name, params, error);
     return command_await_and_print_result(cmd, connection, reply, error);

@@ -109,7 +109,7 @@ char *upgrade_format_summary(const json_t *object)
 
     if (count)
         g_string_append_printf(text, "%d update%s", count, count == 1 ? "" : "s");
-    else if (!wire_get_boolean(object, "package_lists", TRUE))
+    else if (!WIRE_OR(survey, package_lists, true))
         g_string_append(text, "not checked yet, since apt has no package lists: run 'gantry "
                               "node updates --refresh'");
     else

@@ -14,8 +14,8 @@ static void add_display_fields_to_backup_row(const ListPage *page, json_t *row)
     const BackupItem backup = backup_item(row);
     storage_row_set_node_if_unshared(page, row, backup.storage);
     if (!*backup.name)
-        json_object_set(row, "name", json_object_get(row, "guest"));
-    if (wire_get_boolean(row, "protected", FALSE))
+        wire_set_nonempty_string(row, "name", backup.guest);
+    if (backup.protected)
         wire_set_boolean(row, "kept", TRUE);
 
     json_object_set(row, "label", json_object_get(row, "name"));
@@ -31,12 +31,12 @@ static char *describe_deletion(const ListPage *page, const json_t *row)
 {
     g_autofree char *when = page_format_json_timestamp(row, "time");
     size_t others = 0;
-    JSON_EACH (other, list_page_get_unfiltered_rows(page))
-        others += backup_item(other).other_cluster == backup_item(row).other_cluster &&
-                  json_equal(json_object_get(other, "guest"), json_object_get(row, "guest")) &&
-                  !json_equal(json_object_get(other, "id"), json_object_get(row, "id"));
+    const BackupItem backup = backup_item(row);
+    WIRE_EACH (backup_item, other, list_page_get_unfiltered_rows(page))
+        others += other.other_cluster == backup.other_cluster && other.given.guest &&
+                  g_str_equal(other.guest, backup.guest) && !g_str_equal(other.id, backup.id);
     return g_strdup_printf("It was made at %s, on %s.%s", when ? when : "an unknown time",
-                           backup_item(row).storage,
+                           backup.storage,
                            others ? "" : " It is the only backup of this guest.");
 }
 
@@ -59,7 +59,7 @@ void backup_open_prune_form(ListPage *page, const json_t *row)
         (ActionCall){.node = list_page_get_node_for_row(page, row),
                      .name = storage,
                      .given = json_pack("{s:s}", "storage", storage),
-                     .preset = json_pack("{s:O*,s:s*}", "of", json_object_get(row, "guest"),
+                     .preset = json_pack("{s:s*,s:s*}", "of", WIRE_OR(backup, guest, NULL),
                                          "format", is_archive ? "vzdump" : NULL)});
 }
 

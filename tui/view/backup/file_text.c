@@ -56,7 +56,8 @@ Pager *file_text_get_pager(const FileText *pane)
 
 static const char *get_key(const json_t *version)
 {
-    return wire_get_string(version, "backup", "");
+    const FileRow file = file_row(version);
+    return WIRE_OR(file, backup, "");
 }
 
 static Fetched get_fetched(const FileText *pane, const json_t *version)

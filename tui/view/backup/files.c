@@ -1,6 +1,7 @@
 /* The files in one backup, a directory at a time. */
 #include "tui/view/backup/files.h"
 
+#include "backend/wire/params/results.h"
 #include "tui/view/storage/storage.h"
 #include "tui/widget/cell.h"
 
@@ -34,16 +35,16 @@ static void open_directory(ListPage *page, const char *path)
 
 static void backup_files_to_rows(const ListPage *page, const json_t *answer, json_t *rows)
 {
+    const BackupFilesResult listing = backup_files_result(answer);
     const char *path = get_list_view_string_param(page, "path");
-    const bool directory = wire_get_boolean(answer, "directory", FALSE);
+    const bool directory = listing.directory;
     g_autofree char *parent = parent_path(path);
-    if (!g_str_equal(path, "/") && !wire_get_boolean(answer, "waiting", FALSE))
+    if (!g_str_equal(path, "/") && !listing.waiting)
         json_array_append_new(
             rows, json_pack("{s:s,s:s,s:b}", "shown", "..", "path", parent, "opens", 1));
 
-    JSON_EACH (file, json_object_get(answer, "files")) {
-        const char *name = wire_get_string(file, "name", ""),
-                   *type = wire_get_string(file, "type", "");
+    WIRE_EACH (backup_file_item, file, listing.files) {
+        const char *name = WIRE_OR(file, name, ""), *type = WIRE_OR(file, type, "");
         const bool system = g_str_equal(type, "filesystem");
         const bool folder = system || g_str_equal(type, "directory");
         const bool opens = folder || g_str_equal(type, "link");
@@ -52,7 +53,7 @@ static void backup_files_to_rows(const ListPage *page, const json_t *answer, jso
                                  : directory ? g_build_filename(path, name, NULL)
                                              : g_strdup(path);
 
-        json_t *row = list_add_row(rows, file);
+        json_t *row = list_add_row(rows, file.json);
         json_t *shown = json_sprintf("%s%s", name, folder ? "/" : "");
         (void)json_object_update_new(
             row, json_pack("{s:o,s:s,s:i,s:b,s:b,s:b}", "shown", shown, "path", whole, "order",
@@ -62,22 +63,22 @@ static void backup_files_to_rows(const ListPage *page, const json_t *answer, jso
 
 static void show_backup_files_header(const ListPage *page, const json_t *answer, Page *out)
 {
-    const gint64 total = wire_get_integer(answer, "total", 0);
-    const size_t shown = json_array_size(json_object_get(answer, "files"));
+    const BackupFilesResult listing = backup_files_result(answer);
+    const gint64 total = listing.total;
+    const size_t shown = json_array_size(listing.files);
     page_add_linef(out, ROLE_ACCENT, "%s  %s", get_list_view_string_param(page, "backup"),
                    get_list_view_string_param(page, "path"));
 
     if (is_vm_backup(page) && !answer)
         page_add_line(out, ROLE_DIM, "Opening a VM's disks takes a while at first.");
-    if (wire_get_boolean(answer, "waiting", FALSE))
+    if (listing.waiting)
         page_add_line(out, ROLE_DIM, "libguestfs is still opening the VM's disks.");
     if (total > (gint64)shown)
         page_add_linef(out, ROLE_WARNING,
                        "The first %zu of %d entries: 'gantry backup files' lists all.", shown,
                        (int)total);
-    JSON_EACH (warning, json_object_get(answer, "warnings"))
-        page_add_line(out, ROLE_WARNING,
-                      json_is_string(warning) ? json_string_value(warning) : "?");
+    STRINGS_EACH (warning, listing.warnings)
+        page_add_line(out, ROLE_WARNING, warning);
 }
 
 static void open_selected_directory(ListPage *page, const json_t *row)
@@ -169,8 +170,9 @@ LIST_VIEW(view_backup_files, files, .name = "backup files", .title = "Files");
 void backup_file_browser_open(ListPage *from, const json_t *row)
 {
     Console *console = list_page_get_console(from);
-    json_t *params = json_pack("{s:O*,s:O*,s:s}", "backup", json_object_get(row, "id"),
-                               "storage", json_object_get(row, "storage"), "path", "/");
+    const BackupItem backup = backup_item(row);
+    json_t *params = json_pack("{s:s*,s:s*,s:s}", "backup", WIRE_OR(backup, id, NULL),
+                               "storage", WIRE_OR(backup, storage, NULL), "path", "/");
     console_open_view(console, &view_backup_files,
                       &(InventoryRef){.node = list_page_get_node_for_row(from, row)});
     list_page_set_params(console_current_view(console)->self, params);

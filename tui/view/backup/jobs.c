@@ -2,6 +2,7 @@
  * copy backups to another storage, snapshot jobs and their snapshots, and other schedules. */
 #include "tui/view/list_view.h"
 
+#include "backend/wire/params/results.h"
 #include "backend/wire/task_text.h"
 #include "tui/model/task_text.h"
 #include "tui/view/backup/days.h"
@@ -11,41 +12,42 @@
 /* Adds "result" (for the LIST_STATE column) and "settings" (the edit form's initial values). */
 static void add_schedule_row_fields(json_t *row)
 {
+    const ScheduleItem schedule = schedule_item(row);
     json_t *settings = json_object();
     SPLIT_EACH (member, "when enabled node notify grace", " ")
         if (!json_is_null(json_object_get(row, member)))
             json_object_set(settings, member, json_object_get(row, member));
     json_object_set_new(row, "settings", settings);
     wire_set_string(row, "result",
-                    wire_get_boolean(row, "enabled", TRUE)
-                        ? wire_get_string(row, "state", "not run yet")
-                        : "off");
+                    WIRE_OR(schedule, enabled, true) ? WIRE_OR(schedule, state, "not run yet")
+                                                     : "off");
 }
 
 static void add_backup_job_row_fields(const ListPage *page, json_t *row)
 {
     add_schedule_row_fields(row);
-    json_object_update_missing(json_object_get(row, "settings"),
-                               json_object_get(row, "params"));
+    json_object_update_missing_new(json_object_get(row, "settings"),
+                                   json_deep_copy(backup_job_item(row).params));
 }
 
 /* ---- backup jobs ---- */
 
 static void fill_backup_job_row(const ListPage *page, json_t *row)
 {
-    const char *usual = wire_get_string(row, "destination", NULL);
+    const BackupJobItem job = backup_job_item(row);
+    const char *usual = job.destination;
     add_backup_job_row_fields(page, row);
-    if (usual && !wire_get_string(row, "storage", NULL))
+    if (usual && !job.storage)
         wire_set_string_printf(row, "storage", "(%s)", usual);
 
-    if (wire_get_boolean(row, "made_up", FALSE) && wire_get_boolean(row, "enabled", TRUE))
+    if (job.made_up && WIRE_OR(job, enabled, true))
         wire_set_string(row, "result", "saved since");
 }
 
 static void warn_of_guests_in_no_backup_job(const ListPage *page, const json_t *answer,
                                             Page *out)
 {
-    size_t count = json_array_size(json_object_get(answer, "uncovered"));
+    size_t count = json_array_size(backup_jobs_result(answer).uncovered);
     if (count)
         page_add_linef(out, ROLE_WARNING, "%zu %s in no backup job: see the tab Not covered.",
                        count, count == 1 ? "guest is" : "guests are");
@@ -53,18 +55,16 @@ static void warn_of_guests_in_no_backup_job(const ListPage *page, const json_t *
 
 static void show_job_problem(const ListPage *page, const json_t *row, Page *out)
 {
-    const char *error = wire_get_string(row, "error", NULL);
-    if (error)
-        page_add_styled_field(out,
-                              wire_get_boolean(row, "made_up", FALSE) ? ROLE_DIM : ROLE_ERROR,
-                              "Last run", error);
+    const BackupJobItem job = backup_job_item(row);
+    if (job.error)
+        page_add_styled_field(out, job.made_up ? ROLE_DIM : ROLE_ERROR, "Last run", job.error);
 }
 
 static bool lay_out_jobs(gpointer page, Box *panel)
 {
     enum { DETAIL_ROWS = 6, ERROR_ROWS = 3, PANEL_ROWS = 5, WIDE = 120 };
     const json_t *job = table_record_at_cursor(list_page_get_table(page));
-    const bool wraps = wire_get_string(job, "error", NULL) && panel->columns < WIDE;
+    const bool wraps = backup_job_item(job).error && panel->columns < WIDE;
     return overview_lay_out(page, panel, DETAIL_ROWS + (wraps ? ERROR_ROWS : 0), PANEL_ROWS);
 }
 
@@ -72,7 +72,7 @@ static void open_failed_task_log(ListPage *page, const json_t *row)
 {
     Console *console = list_page_get_console(page);
     g_autoptr(GTree) last =
-        last_tasks_of_backup_job(console_inventory(console), wire_get_string(row, "name", ""));
+        last_tasks_of_backup_job(console_inventory(console), backup_job_item(row).name);
     for (GTreeNode *at = g_tree_node_first(last); at; at = g_tree_node_next(at))
         if (((const ModelTask *)g_tree_node_value(at))->error) {
             console_open_object(console, g_tree_node_value(at));
@@ -245,15 +245,15 @@ LIST_VIEW(view_snapshot_list, snapshots, .name = "snapshot-list", .title = "All 
 static void schedules_to_rows(const ListPage *page, const json_t *answer, json_t *rows)
 {
     const WireMethod *job = wire_method_find("backup.all");
-    JSON_EACH (schedule, json_object_get(answer, "schedules")) {
-        const json_t *params = json_object_get(schedule, "params");
-        TaskTextFacts facts = {.method = wire_get_string(schedule, "method", ""),
+    WIRE_EACH (schedule_item, schedule, schedule_list_result(answer).schedules) {
+        const json_t *params = schedule.params;
+        TaskTextFacts facts = {.method = WIRE_OR(schedule, method, ""),
                                .name = wire_get_string(params, "guest", NULL),
                                .params = params};
         if (wire_method_find(facts.method) == job)
             continue;
 
-        json_t *row = list_add_row(rows, schedule);
+        json_t *row = list_add_row(rows, schedule.json);
         add_schedule_row_fields(row);
         g_autofree char *title = task_text_format_title(&facts);
         wire_set_string(row, "what", title);

@@ -1,6 +1,7 @@
 /* The replicas of all guests: each one's node, its age, and why it lags. */
 #include "tui/view/list_view.h"
 
+#include "backend/wire/params/results.h"
 #include "tui/model/units.h"
 
 static void set_duration_text(json_t *row, const char *member, const char *shown)
@@ -14,7 +15,7 @@ static void format_replica_row(const ListPage *page, json_t *row)
     set_duration_text(row, "age", "old");
     set_duration_text(row, "every", "interval");
     set_duration_text(row, "max_loss", "loss");
-    if (!g_str_equal(wire_get_string(row, "state", ""), "ready"))
+    if (g_strcmp0(replica_item(row).state, "ready") != 0)
         wire_set_nonempty_string(row, LIST_ROLE, "warning");
 }
 
@@ -36,18 +37,19 @@ static const ListColumn columns[] = {
 /* Unlike the other replica actions, the test runs on the node that holds the replica. */
 static void begin_replica_test_action(ListPage *page, const json_t *row)
 {
+    const ReplicaItem replica = replica_item(row);
     Console *console = list_page_get_console(page);
     const Action *action = action_find("replica.test");
-    const char *name = wire_get_string(row, "name", "");
+    const char *name = WIRE_OR(replica, name, "");
     const ModelNode *node =
-        model_node_by_name(console_inventory(console), wire_get_string(row, "node", ""));
+        model_node_by_name(console_inventory(console), WIRE_OR(replica, node, ""));
 
     if (node)
         console_begin_action(
             console, action,
             &(ActionCall){.node = node->base.node,
                           .name = name,
-                          .given = json_pack("{s:O}", "guest", json_object_get(row, "guest"))});
+                          .given = json_pack("{s:s}", "guest", replica.guest)});
     else
         console_show_refusal(console, action, name,
                              "this console is not connected to the replica's node");

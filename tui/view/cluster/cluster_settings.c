@@ -1,12 +1,13 @@
 /* Cluster-wide settings, and whether the nodes serve Proxmox VE's API. */
 #include "tui/view/list_view.h"
 
+#include "backend/wire/params/results.h"
 #include "tui/view/views.h"
 
 /* Takes each setting's label and help from the parameters of cluster.settings_set. */
 static void settings_to_rows(const ListPage *page, const json_t *answer, json_t *rows)
 {
-    const json_t *settings = json_object_get(answer, "settings");
+    const json_t *settings = cluster_settings_result(answer).settings;
     for (const WireParameter *one = wire_method_find("cluster.settings_set")->parameters;
          one->name; one++) {
         json_t *value = json_object_get(settings, one->name);
@@ -27,16 +28,16 @@ static void settings_to_rows(const ListPage *page, const json_t *answer, json_t 
 
 static void rest_api_state_to_rows(const ListPage *page, const json_t *answer, json_t *rows)
 {
-    const char *url = wire_get_string(answer, "url", NULL);
+    const ApiStatusResult api = api_status_result(answer);
+    const char *url = api.url;
     json_array_append_new(
         rows,
         json_pack(
-            "{s:o,s:o,s:s,s:s,s:O?}", "setting",
-            json_sprintf("API on %s", wire_get_string(answer, "node", "")), "value",
+            "{s:o,s:o,s:s,s:s,s:s?}", "setting", json_sprintf("API on %s", api.node), "value",
             url ? json_sprintf("on: %s", url) : json_string("off"), "api", url ? "on" : "off",
             "about",
             "Proxmox VE's API over HTTPS, for Ansible and other tools; tokens are under Users",
-            "fingerprint", json_object_get(answer, "fingerprint")));
+            "fingerprint", api.fingerprint));
 }
 
 static void add_console_settings_row(const ListPage *page, const json_t *answer, json_t *rows)

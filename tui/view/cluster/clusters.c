@@ -2,6 +2,7 @@
  * page only reads: Enter goes to the row's cluster, so that an action is always within one. */
 #include "backend/base/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/results.h"
 #include "tui/app/console_private.h"
 #include "tui/app/issue_list.h"
 #include "tui/app/page/table_dialog.h"
@@ -98,7 +99,8 @@ static void on_sites_listed(const json_t *result, const GError *error, gpointer 
 {
     Watched *watched = user;
     watched->call = NULL;
-    wire_json_unref_and_set(&watched->sites, json_incref(json_object_get(result, "sites")));
+    wire_json_unref_and_set(&watched->sites,
+                            json_deep_copy(cluster_sites_result(result).sites));
 
     /* A tenant sees no sites. */
     const bool has_none = g_error_matches(error, WIRE_ERROR, WIRE_ERROR_NOT_ALLOWED);
@@ -339,7 +341,7 @@ static void describe_cluster(const Watched *watched, Page *out)
     }
 
     JSON_EACH (issue, watched->issues)
-        page_add_line(out, issue_list_choose_role(issue), wire_get_string(issue, "text", ""));
+        page_add_line(out, issue_list_choose_role(issue), issue_of(issue).text);
 }
 
 static Watched *find_watched(const ClustersView *view, const json_t *record)

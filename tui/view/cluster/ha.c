@@ -2,33 +2,36 @@
  * protected, and the nodes it cannot run on. */
 #include "tui/view/list_view.h"
 
+#include "backend/wire/params/results.h"
 #include "tui/widget/cell.h"
 
 static void add_ha_guest_row_fields(const ListPage *page, json_t *row)
 {
+    const HaItem item = ha_item(row);
     const Model *model = list_page_get_inventory_model(page);
-    const ModelGuest *guest = model_find_guest_by_id(model, wire_get_string(row, "id", ""));
-    bool runs = wire_get_boolean(row, "wanted", FALSE);
+    const ModelGuest *guest = model_find_guest_by_id(model, WIRE_OR(item, id, ""));
+    bool runs = item.wanted;
     GuestState wanted = runs ? GUEST_STATE_RUNNING : GUEST_STATE_STOPPED;
     GuestState now = guest && !guest->base.recalled ? cell_get_shown_guest_state(model, guest)
                                                     : GUEST_STATE_UNKNOWN;
     /* Set "state" to the requested state, since the edit form reads it under that name. */
-    json_object_update_new(
-        row,
-        json_pack("{s:s,s:s,s:O?,s:s,s:s*}", "wanted", guest_state_name(wanted), "now",
-                  guest_state_name(now), "ha", json_object_get(row, "state"), "state",
-                  runs ? "started" : "stopped", LIST_ROLE, now != wanted ? "warning" : NULL));
+    json_object_update_new(row,
+                           json_pack("{s:s,s:s,s:s?,s:s,s:s*}", "wanted",
+                                     guest_state_name(wanted), "now", guest_state_name(now),
+                                     "ha", item.state, "state", runs ? "started" : "stopped",
+                                     LIST_ROLE, now != wanted ? "warning" : NULL));
 }
 
 static void add_freeze_and_maintenance_lines(const ListPage *page, const json_t *answer,
                                              Page *out)
 {
-    const char *freeze = wire_get_string(json_object_get(answer, "freeze"), "text", NULL);
-    if (freeze)
-        page_add_line(out, ROLE_WARNING, freeze);
-    JSON_EACH (entry, json_object_get(answer, "maintenance"))
+    const HaListResult list = ha_list_result(answer);
+    const HaFreezeResult freeze = ha_freeze_result(list.freeze);
+    if (freeze.given.text)
+        page_add_line(out, ROLE_WARNING, freeze.text);
+    WIRE_EACH (maintenance_item, entry, list.maintenance)
         page_add_linef(out, ROLE_WARNING, "%s is in maintenance, and gets no guests",
-                       wire_get_string(entry, "node", "?"));
+                       WIRE_OR(entry, node, "?"));
 }
 
 static const ListColumn columns[] = {{"id", "Guest"},

@@ -2,11 +2,14 @@
  * migrations that would balance the cluster. */
 #include "tui/view/list_view.h"
 
+#include "backend/wire/params/results.h"
+
 /* ---- rules ---- */
 
 static void set_ha_rule_row_colour(const ListPage *page, json_t *row)
 {
-    const char *state = wire_get_string(row, "state", "");
+    const RuleItem rule = rule_item(row);
+    const char *state = WIRE_OR(rule, state, "");
     if (!g_str_equal(state, "kept"))
         wire_set_nonempty_string(row, LIST_ROLE,
                                  g_str_equal(state, "broken") ? "error" : "warning");
@@ -44,7 +47,7 @@ LIST_VIEW(view_rules, rules, .name = "rules", .title = "Rules", .top = true);
 
 static void set_node_row_colour(const ListPage *page, json_t *row)
 {
-    const char *borne = wire_get_string(row, "borne", "");
+    const char *borne = node_loss_item(row).borne;
     if (!g_str_equal(borne, "yes"))
         wire_set_nonempty_string(row, LIST_ROLE,
                                  g_str_equal(borne, "no") ? "error" : "warning");
@@ -69,9 +72,10 @@ LIST_VIEW(view_preview, losses, .name = "preview", .title = "If a node is lost",
 
 static void add_rebalanced_memory_table(const ListPage *page, const json_t *answer, Page *out)
 {
+    const ClusterMovesResult plan = cluster_moves_result(answer);
     static const char *const titles[] = {"Node", "Memory now", "Afterwards", NULL};
     TextTable *table = text_table_new(titles);
-    JSON_EACH (node, json_object_get(answer, "nodes")) {
+    JSON_EACH (node, plan.nodes) {
         char *absence = page_format_value(node, "absence");
         text_table_add_cell(table, page_format_value(node, "node"));
         text_table_add_cell(
@@ -83,7 +87,7 @@ static void add_rebalanced_memory_table(const ListPage *page, const json_t *answ
     }
     page_add_table(out, table);
 
-    if (json_is_false(json_object_get(answer, "even")))
+    if (json_is_false(plan.even))
         page_add_line(out, ROLE_WARNING,
                       "Rules, local disks or the guests' sizes allow no better balance.");
 }

@@ -1,16 +1,19 @@
 /* The notification targets for alarms and failed tasks. */
 #include "tui/view/list_view.h"
 
+#include "backend/wire/params/results.h"
+
 #include <string.h>
 
 /* notify.list returns only the start of a webhook's URL, so the edit form asks for it again. */
 static void add_notify_target_row_fields(const ListPage *page, json_t *row)
 {
-    const char *kept = strstr(wire_get_string(row, "to", ""), "://") ? "format" : "to";
-    bool warnings = g_str_equal(wire_get_string(row, "severity", ""), "warning");
+    const NotifyItem target = notify_item(row);
+    const char *kept = strstr(WIRE_OR(target, to, ""), "://") ? "format" : "to";
+    bool warnings = g_str_equal(WIRE_OR(target, severity, ""), "warning");
     json_object_set_new(row, "settings",
-                        json_pack("{s:O?,s:O?}", "severity", json_object_get(row, "severity"),
-                                  kept, json_object_get(row, kept)));
+                        json_pack("{s:s?,s:O?}", "severity", target.severity, kept,
+                                  json_object_get(row, kept)));
     wire_set_string(row, "told", warnings ? "warnings, errors" : "errors");
 }
 

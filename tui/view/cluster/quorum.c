@@ -2,34 +2,34 @@
  * Also lists the console's standalone nodes. */
 #include "tui/view/list_view.h"
 
+#include "backend/wire/params/cluster.h"
+#include "backend/wire/params/results.h"
 #include "tui/app/frame.h"
 #include "tui/model/cluster_text.h"
 #include "tui/model/units.h"
 #include "tui/view/overview.h"
 
-#include <math.h>
-
-static json_t *format_member_state(const json_t *node)
+static json_t *format_member_state(const MemberItem *node)
 {
-    gint64 since = wire_get_integer(node, "lost_since", 0);
-    if (wire_get_boolean(node, "member", FALSE))
+    gint64 since = node->lost_since;
+    if (node->member)
         return json_string("member");
     const char *age = UNITS_DURATION((double)MAX(wire_now_unix_seconds() - since, 0));
     return since > 0 ? json_sprintf("lost %s", age) : json_string("lost");
 }
 
 /* Summarizes the links to a node: "up: 2", "down: 1 of 2", or null for the queried node. */
-static json_t *summarize_corosync_links(const json_t *status, const json_t *node)
+static json_t *summarize_corosync_links(const json_t *links, const MemberItem *node)
 {
     size_t count = 0, down = 0;
-    JSON_EACH (link, json_object_get(status, "links")) {
-        if (!json_equal(json_object_get(link, "node"), json_object_get(node, "name")))
+    WIRE_EACH (cluster_link_item, link, links) {
+        if (!g_str_equal(link.node, node->name))
             continue;
         count++;
-        down += !g_str_equal(wire_get_string(link, "state", ""), "connected");
+        down += !g_str_equal(link.state, "connected");
     }
 
-    if (!count || wire_get_boolean(node, "local", FALSE))
+    if (!count || node->local)
         return json_null();
     if (down)
         return json_sprintf("down: %zu of %zu", down, count);
@@ -38,12 +38,12 @@ static json_t *summarize_corosync_links(const json_t *status, const json_t *node
 
 static void cluster_members_to_rows(const ListPage *page, const json_t *status, json_t *rows)
 {
-    JSON_EACH (node, json_object_get(status, "nodes")) {
-        json_t *row = list_add_row(rows, node);
-        json_object_set_new(row, "state", format_member_state(node));
-        json_object_set_new(row, "links", summarize_corosync_links(status, node));
-        json_object_set(row, "settings",
-                        json_object_get(json_object_get(node, "store"), "state"));
+    const ClusterStatusResult cluster = cluster_status_result(status);
+    WIRE_EACH (member_item, node, cluster.nodes) {
+        json_t *row = list_add_row(rows, node.json);
+        json_object_set_new(row, "state", format_member_state(&node));
+        json_object_set_new(row, "links", summarize_corosync_links(cluster.links, &node));
+        wire_set_nonempty_string(row, "settings", store_report(node.store).state);
     }
 
     PTR_EACH (const ModelNode, own,
@@ -56,28 +56,27 @@ static void cluster_members_to_rows(const ListPage *page, const json_t *status, 
 
 static void show_quorum_votes(Page *out, const json_t *status)
 {
-    bool quorate = wire_get_boolean(status, "quorate", FALSE);
-    const json_t *device = json_object_get(status, "device");
-    g_autofree char *words_of_device = qdevice_describe(device);
+    const ClusterStatusResult cluster = cluster_status_result(status);
+    g_autofree char *words_of_device = qdevice_describe(cluster.device);
 
-    page_add_styled_field(out, quorate ? ROLE_RUNNING : ROLE_ERROR, "Quorum",
-                          quorate ? "yes" : "no: nothing can be changed");
-    page_add_field_printf(out, "Votes", "%d of %d, %d are needed",
-                          (int)wire_get_integer(status, "votes", 0),
-                          (int)wire_get_integer(status, "expected", 0),
-                          (int)wire_get_integer(status, "quorum", 0));
+    page_add_styled_field(out, cluster.quorate ? ROLE_RUNNING : ROLE_ERROR, "Quorum",
+                          cluster.quorate ? "yes" : "no: nothing can be changed");
+    page_add_field_printf(out, "Votes", "%d of %d, %d are needed", (int)cluster.votes,
+                          (int)cluster.expected, (int)cluster.quorum);
 
     if (words_of_device)
-        page_add_styled_field(out, qdevice_is_voting(device) ? ROLE_TEXT : ROLE_ERROR,
+        page_add_styled_field(out, qdevice_is_voting(cluster.device) ? ROLE_TEXT : ROLE_ERROR,
                               "Quorum device", words_of_device);
-    else if (wire_get_integer(status, "expected", 0) % 2 == 0)
+    else if (cluster.expected % 2 == 0)
         page_add_styled_field(out, ROLE_TEXT, "Quorum device", "none");
 }
 
 static void show_quorum_status(const ListPage *page, const json_t *status, Page *out)
 {
-    const char *state = wire_get_string(status, "state", "none");
-    const char *about = wire_get_string(json_object_get(status, "settings"), "description", "");
+    const ClusterStatusResult cluster = cluster_status_result(status);
+    const char *state = WIRE_OR(cluster, state, "none");
+    const ClusterSettingsSetParams settings = cluster_settings_set_params(cluster.settings);
+    const char *about = WIRE_OR(settings, description, "");
     if (status && g_str_equal(state, "none"))
         page_add_line(out, ROLE_TEXT,
                       "These nodes are in no cluster. Press + to create one, or to join one.");
@@ -85,21 +84,18 @@ static void show_quorum_status(const ListPage *page, const json_t *status, Page 
         return;
 
     page_add_field_printf(out, "Cluster", "%s%s%s, as %s sees it",
-                          wire_get_string(status, "cluster", ""), *about ? ": " : "", about,
-                          wire_get_string(status, "node", "?"));
+                          WIRE_OR(cluster, cluster, ""), *about ? ": " : "", about,
+                          WIRE_OR(cluster, node, "?"));
     if (!g_str_equal(state, "up"))
         page_add_styled_field(out, ROLE_ERROR, "corosync",
                               g_str_equal(state, "silent") ? "does not answer"
                                                            : "does not run");
-    if (json_object_get(status, "nodes"))
+    if (cluster.nodes)
         show_quorum_votes(out, status);
 
-    JSON_EACH (problem, json_object_get(status, "problems"))
-        page_add_line(out,
-                      g_str_equal(wire_get_string(problem, "severity", ""), "error")
-                          ? ROLE_ERROR
-                          : ROLE_WARNING,
-                      wire_get_string(problem, "text", ""));
+    WIRE_EACH (cluster_problem_item, problem, cluster.problems)
+        page_add_line(out, g_str_equal(problem.severity, "error") ? ROLE_ERROR : ROLE_WARNING,
+                      problem.text);
 }
 
 /* Shows the selected node's corosync links, as measured by the queried node. For the queried
@@ -109,15 +105,16 @@ static void add_corosync_links_table(const ListPage *page, const json_t *row, Pa
     static const char *const titles[] = {"To",    ">Link",   "State", ">Latency ms",
                                          ">Lost", "Address", NULL};
     TextTable *table = text_table_new(titles);
-    JSON_EACH (link, json_object_get(list_page_get_query_reply(page, 0), "links")) {
-        double latency = page_json_number_or_nan(link, "latency_ms");
-        if (!wire_get_boolean(row, "local", FALSE) &&
-            !json_equal(json_object_get(link, "node"), json_object_get(row, "name")))
+    const MemberItem node = member_item(row);
+    WIRE_EACH (cluster_link_item, link,
+               cluster_status_result(list_page_get_query_reply(page, 0)).links) {
+        if (!node.local && !g_str_equal(link.node, node.name))
             continue;
 
-        text_table_add_cells_from_json(table, link, "node link state");
-        text_table_add_cell(table, isnan(latency) ? NULL : g_strdup_printf("%.2f", latency));
-        text_table_add_cells_from_json(table, link, "lost address");
+        text_table_add_cells_from_json(table, link.json, "node link state");
+        text_table_add_cell(
+            table, link.given.latency_ms ? g_strdup_printf("%.2f", link.latency_ms) : NULL);
+        text_table_add_cells_from_json(table, link.json, "lost address");
     }
     page_add_table(out, table);
 }
@@ -126,7 +123,7 @@ static void open_node_page(ListPage *page, const json_t *row)
 {
     Console *console = list_page_get_console(page);
     const ModelNode *node =
-        model_node_by_name(console_inventory(console), wire_get_string(row, "name", ""));
+        model_node_by_name(console_inventory(console), member_item(row).name);
     if (node)
         console_open_object(console, &node->base);
 }
@@ -134,7 +131,7 @@ static void open_node_page(ListPage *page, const json_t *row)
 static bool lay_out(gpointer page, Box *panel)
 {
     enum { AROUND_LINKS = 3, ACTIVITY_ROWS = 16 };
-    const json_t *links = json_object_get(list_page_get_query_reply(page, 0), "links");
+    const json_t *links = cluster_status_result(list_page_get_query_reply(page, 0)).links;
     return overview_lay_out(page, panel, (int)json_array_size(links) + AROUND_LINKS,
                             ACTIVITY_ROWS);
 }

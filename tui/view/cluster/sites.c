@@ -9,7 +9,7 @@
 static const char *get_site(const ListPage *page, const json_t *row)
 {
     const char *shown = list_page_get_inventory_ref(page)->id;
-    return *shown ? shown : wire_get_string(row, "name", "");
+    return *shown ? shown : site_item(row).name;
 }
 
 static void begin_on_site(ListPage *page, const json_t *row, const char *action)
@@ -115,10 +115,11 @@ static void describe_guest(const ListPage *page, const json_t *row, Page *out)
 
 static void begin_handover(ListPage *page, const json_t *row, const char *action)
 {
+    const SiteGuestItem item = site_guest_item(row);
     const ModelGuest *guest = list_page_find_guest(page, row, "id");
     if (!guest) {
         console_show_refusal(list_page_get_console(page), action_find(action),
-                             wire_get_string(row, "name", NULL), INVENTORY_REF_GONE);
+                             WIRE_OR(item, name, NULL), INVENTORY_REF_GONE);
         return;
     }
 

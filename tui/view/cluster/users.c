@@ -1,6 +1,8 @@
 /* Access control: accounts, the roles of users and groups, and API tokens. */
 #include "tui/view/list_view.h"
 
+#include "backend/wire/params/results.h"
+
 static void mark_as_role_row(const ListPage *page, json_t *row)
 {
     wire_set_string(row, "kind", "role");
@@ -9,14 +11,15 @@ static void mark_as_role_row(const ListPage *page, json_t *row)
 static void add_account_display_fields(const ListPage *page, json_t *row)
 {
     wire_set_string(row, "kind", "account");
-    json_object_set(row, "who", json_object_get(row, "user"));
+    wire_set_nonempty_string(row, "who", user_item(row).user);
 }
 
 static void add_token_display_fields(const ListPage *page, json_t *row)
 {
+    const TokenItem token = token_item(row);
     wire_set_string(row, "kind", "token");
-    wire_set_string_printf(row, "who", "%s@pam!%s", wire_get_string(row, "user", ""),
-                           wire_get_string(row, "name", ""));
+    wire_set_string_printf(row, "who", "%s@pam!%s", WIRE_OR(token, user, ""),
+                           WIRE_OR(token, name, ""));
 }
 
 static void show_access_control_help(const ListPage *page, const json_t *answer, Page *out)
@@ -34,14 +37,14 @@ static void show_role_permissions(const ListPage *page, const json_t *row, Page 
         [WIRE_ROLE_OPERATOR] =
             "start, stop, migrate, snapshot and back up guests, and use their consoles",
         [WIRE_ROLE_ADMIN] = "do everything"};
+    const RoleItem grant = role_item(row);
     for (size_t role = 0; role < G_N_ELEMENTS(rights); role++)
         if (rights[role] &&
-            g_str_equal(wire_role_name((WireRole)role), wire_get_string(row, "role", "")))
-            page_add_label_and_value(
-                out, "May",
-                json_object_get(row, "guest")  ? "see and use that guest only"
-                : json_object_get(row, "pool") ? "use this role on the pool's guests only"
-                                               : rights[role]);
+            g_str_equal(wire_role_name((WireRole)role), WIRE_OR(grant, role, "")))
+            page_add_label_and_value(out, "May",
+                                     grant.guest  ? "see and use that guest only"
+                                     : grant.pool ? "use this role on the pool's guests only"
+                                                  : rights[role]);
 }
 
 /* Only an admin may list roles; any user may list tokens. */

@@ -5,6 +5,7 @@
 #include "tui/app/action/call.h"
 #include "tui/app/issue_list.h"
 #include "tui/app/summary/describe_guest.h"
+#include "tui/model/parameter.h"
 #include "tui/screen/markup.h"
 #include "tui/view/guest/hardware_rows.h"
 #include "tui/view/storage/storage.h"
@@ -38,13 +39,12 @@ static void show_problems(const ListPage *page, const json_t *spec, Page *out)
     if (!spec && !is_owning_node_connected(model, &guest->base))
         page_add_linef(out, ROLE_TEXT, "Press %s for its definition, as the cluster has it.",
                        KEY_TEXT(list_page_get_console(page), action_find("definition")));
-    JSON_EACH (issue, issue_list_get_issues_of_guest(attention, &guest->base)) {
-        g_autofree char *text =
-            shorten_text(wire_get_string(issue, "text", ""), PROBLEM_COLUMNS,
-                         screen_glyphs(list_page_get_console(page)->screen));
-        page_add_styled_field(out, issue_list_choose_role(issue), "Problem", text);
-        if (json_object_get(issue, "remedy"))
-            page_add_label_and_value(out, "Remedy", wire_get_string(issue, "remedy", ""));
+    WIRE_EACH (issue_of, issue, issue_list_get_issues_of_guest(attention, &guest->base)) {
+        g_autofree char *text = shorten_text(
+            issue.text, PROBLEM_COLUMNS, screen_glyphs(list_page_get_console(page)->screen));
+        page_add_styled_field(out, issue_list_choose_role(issue.json), "Problem", text);
+        if (issue.remedy)
+            page_add_label_and_value(out, "Remedy", issue.remedy);
     }
     describe_guest_remarks(out, guest, model_node_at(model, guest->base.node),
                            list_page_get_query_reply(page, SOURCE_SHOWN));
@@ -53,23 +53,22 @@ static void show_problems(const ListPage *page, const json_t *spec, Page *out)
 /* Adds what the node observes to the row of a setting. */
 static void add_observation(const ListPage *page, const ModelGuest *guest, json_t *row)
 {
-    const json_t *shown = list_page_get_query_reply(page, SOURCE_SHOWN);
-    const char *check = wire_get_string(shown, "check_state", NULL);
-    const char *what = wire_get_string(row, "what", "");
+    const GuestShowResult shown =
+        guest_show_result(list_page_get_query_reply(page, SOURCE_SHOWN));
+    const char *check = shown.check_state;
+    const char *fields = wire_get_string(row, "fields", "");
     const char *value = wire_get_string(row, "value", "");
 
-    if (g_str_equal(what, "Check") && check) {
-        g_autofree char *state =
-            g_strjoin(": ", check, wire_get_string(shown, "check_reason", NULL), NULL);
-        wire_set_string_printf(row, "value", "%s (%s)", state,
-                               wire_get_string(shown, "check", value));
+    if (parameter_name_in_list("check", fields) && check) {
+        g_autofree char *state = g_strjoin(": ", check, shown.check_reason, NULL);
+        wire_set_string_printf(row, "value", "%s (%s)", state, WIRE_OR(shown, check, value));
         if (g_str_equal(check, "failing"))
             wire_set_string(row, LIST_ROLE, "warning");
-    } else if (g_str_equal(what, "Machine") && guest->state == GUEST_STATE_RUNNING &&
+    } else if (parameter_name_in_list("agent", fields) && guest->state == GUEST_STATE_RUNNING &&
                guest->agent != MODEL_UNKNOWN) {
         wire_set_string_printf(row, "value", "%s; its agent %s", value,
                                guest->agent ? "answers" : "does not answer");
-    } else if (g_str_equal(what, "Features") && guest->privileged == TRUE) {
+    } else if (parameter_name_in_list("nesting", fields) && guest->privileged == TRUE) {
         wire_set_string_printf(row, "value", "%s; privileged", value);
     }
 }
@@ -91,14 +90,14 @@ static void guest_hardware_to_rows(const ListPage *page, const json_t *answer, j
     hardware_spec_to_rows(answer, glyph_text(GLYPH_BECOMES, glyphs), rows);
 
     const ModelGuest *guest = get_guest(page);
-    const json_t *missing =
-        json_object_get(list_page_get_query_reply(page, SOURCE_MISSING), "missing");
+    const WireStrings missing =
+        doctor_guest_result(list_page_get_query_reply(page, SOURCE_MISSING)).missing;
     JSON_EACH (row, rows) {
         if (json_object_get(row, "pending"))
             wire_set_nonempty_string(row, LIST_ROLE, "warning");
         else if (guest)
             add_observation(page, guest, row);
-        if (!wire_array_has(missing, wire_get_string(row, "name", "")))
+        if (!wire_strings_contain(missing, wire_get_string(row, "name", "")))
             continue;
         wire_set_nonempty_string(row, LIST_ROLE, "error");
         wire_set_string_printf(row, "value", "missing on its node: %s",
@@ -114,15 +113,14 @@ static void metadata_to_rows(const ListPage *page, const json_t *shown, json_t *
     if (!guest || !list_page_get_query_reply(page, SOURCE_SPEC))
         return;
 
-    g_autofree char *notes =
-        g_strdelimit(g_strstrip(g_strdup(wire_get_string(shown, "notes", ""))), "\n", ' ');
-    const bool is_protected = wire_get_boolean(shown, "protection", FALSE);
+    const GuestShowResult metadata = guest_show_result(shown);
+    g_autofree char *notes = g_strdelimit(g_strstrip(g_strdup(metadata.notes)), "\n", ' ');
+    const bool is_protected = metadata.protection;
 
     add_metadata_row(page, "onboot", "Start at boot", guest->autostart == TRUE ? "yes" : "no",
                      rows);
     add_metadata_row(page, "tags", "Tags", guest->tags, rows);
-    add_metadata_row(page, "notes", "Notes",
-                     *notes ? notes : wire_get_string(shown, "description", NULL), rows);
+    add_metadata_row(page, "notes", "Notes", *notes ? notes : metadata.description, rows);
     add_metadata_row(page, is_protected ? "protected" : "unprotected", "Protection",
                      is_protected ? "yes: it cannot be deleted" : "no", rows);
 }
@@ -130,12 +128,13 @@ static void metadata_to_rows(const ListPage *page, const json_t *shown, json_t *
 static void show_notes(ListPage *page, const json_t *row)
 {
     Console *console = list_page_get_console(page);
-    const json_t *shown = list_page_get_query_reply(page, SOURCE_SHOWN);
+    const GuestShowResult shown =
+        guest_show_result(list_page_get_query_reply(page, SOURCE_SHOWN));
     g_autoptr(Page) text = page_new(screen_glyphs(console->screen));
 
-    SPLIT_EACH (line, wire_get_string(shown, "description", ""), "\n")
+    SPLIT_EACH (line, WIRE_OR(shown, description, ""), "\n")
         page_add_line(text, ROLE_TITLE, line);
-    SPLIT_EACH (line, wire_get_string(shown, "notes", ""), "\n")
+    SPLIT_EACH (line, shown.notes, "\n")
         page_add_line(text, ROLE_TEXT, line);
     list_show_text_dialog(console, "Notes", text);
 }
@@ -143,7 +142,7 @@ static void show_notes(ListPage *page, const json_t *row)
 static void unused_disks_to_rows(const ListPage *page, const json_t *answer, json_t *rows)
 {
     bool vm = g_str_has_prefix(list_page_get_inventory_ref(page)->id, "vm/");
-    JSON_MEMBERS (name, volume, json_object_get(answer, "unused"))
+    JSON_MEMBERS (name, volume, guest_unused_result(answer).unused)
         json_array_append_new(rows, json_pack("{s:s,s:s,s:O,s:o*,s:o}", "kind", "unused",
                                               "what", "Unused disk", "value", volume, "vm",
                                               vm ? json_true() : NULL, "name",
@@ -275,7 +274,7 @@ static void snapshots_to_rows(const ListPage *page, const json_t *answer, json_t
             wire_set_string_printf(row, "holds", "%s (protected%s)",
                                    wire_get_string(row, "holds", ""),
                                    snapshot.admin_only ? " by an admin" : "");
-        if (wire_get_boolean(row, "possibly_damaged", FALSE))
+        if (snapshot.possibly_damaged)
             wire_set_string_printf(row, "holds", "%s (possibly damaged)",
                                    wire_get_string(row, "holds", ""));
         if (snapshot.current)

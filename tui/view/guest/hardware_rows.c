@@ -1,6 +1,7 @@
 #include "tui/view/guest/hardware_rows.h"
 
 #include "backend/wire/message.h"
+#include "backend/wire/params/results.h"
 #include "backend/wire/spec_rows.h"
 #include "tui/app/form/setting_groups.h"
 #include "tui/model/parameter.h"
@@ -238,11 +239,19 @@ typedef struct {
     const WireParameter *parameters;
 } SpecList;
 
+/* What names a spec's disk, NIC or device, and tells its kind. */
+#define SPEC_ITEM(X)                                                                           \
+    X(STRING, name)                                                                            \
+    X(STRING, source)                                                                          \
+    X(INTEGER, index)                                                                          \
+    X(TEXT, kind) X(STRING, volume) X(BOOLEAN, seed) X(BOOLEAN, cdrom) X(BOOLEAN, passthrough)
+WIRE_STRUCT(SpecItem, spec_item, SPEC_ITEM)
+
 static char *device_display_name(const json_t *item)
 {
-    const char *name = wire_get_string(item, "name", wire_get_string(item, "source", NULL));
-    return name ? g_strdup(name)
-                : g_strdup_printf("net%d", (int)wire_get_integer(item, "index", 0));
+    const SpecItem device = spec_item(item);
+    const char *name = WIRE_OR(device, name, device.source);
+    return name ? g_strdup(name) : g_strdup_printf("net%d", (int)device.index);
 }
 
 static const json_t *find_device(const json_t *spec, const SpecList *part, const char *name)
@@ -260,19 +269,19 @@ static const char *device_row_kind(const SpecList *part, const json_t *item, con
 {
     static const char *const devices[][2] = {
         {"pci", "PCI"}, {"usb", "USB"}, {"directory", "Directory"}};
-    bool seed = wire_get_boolean(item, "seed", FALSE),
-         cd = wire_get_boolean(item, "cdrom", FALSE);
+    const SpecItem device = spec_item(item);
+    bool seed = device.seed, cd = device.cdrom;
 
     if (part->parameters == wire_spec_disk) {
         *noun = seed ? "Cloud-init" : cd ? "CD" : "Disk";
         if (seed || cd)
             return seed ? "seed" : "cd";
-        return wire_get_boolean(item, "passthrough", FALSE) ? "device" : "disk";
+        return device.passthrough ? "device" : "disk";
     }
 
     *noun = part->parameters == wire_spec_nic ? "Network" : "Device";
     for (size_t i = 0; i < G_N_ELEMENTS(devices); i++)
-        if (strcmp(wire_get_string(item, "kind", ""), devices[i][0]) == 0)
+        if (strcmp(device.kind, devices[i][0]) == 0)
             *noun = devices[i][1];
     return part->parameters == wire_spec_nic ? "nic" : "device";
 }
@@ -307,7 +316,7 @@ static void add_device_row(const Hardware *hardware, const SpecList *part, const
     json_object_set_new(row, "now", json_deep_copy(item));
     if (part->parameters == wire_spec_disk)
         wire_set_boolean(row, "mount", TRUE);
-    if (drive && json_object_get(item, "volume"))
+    if (drive && spec_item(item).volume)
         wire_set_boolean(row, "medium", TRUE);
 }
 
@@ -331,10 +340,10 @@ void hardware_spec_to_rows(const json_t *answer, const char *becomes, json_t *ro
         {"disks", wire_spec_disk}, {"nics", wire_spec_nic}, {"devices", wire_spec_device}};
     enum { BEFORE_DEVICES = 5 }; /* number of setting groups listed before the devices */
 
-    const json_t *running = json_object_get(answer, "running");
-    const Hardware hardware = {json_object_get(answer, "spec"),
-                               json_is_object(running) ? running : NULL, becomes,
-                               strcmp(wire_get_string(answer, "type", ""), "vm") == 0, rows};
+    const GuestSpecResult guest = guest_spec_result(answer);
+    const json_t *running = guest.running;
+    const Hardware hardware = {guest.spec, json_is_object(running) ? running : NULL, becomes,
+                               strcmp(guest.type, "vm") == 0, rows};
 
     const char *image = wire_get_string(hardware.next, "oci_image", NULL);
     if (image)

@@ -1,6 +1,7 @@
 #include "tui/view/guest/lookup.h"
 
 #include "backend/wire/message.h"
+#include "backend/wire/params/results.h"
 
 enum { DEADLINE = 15000 /* ms */ };
 
@@ -22,11 +23,11 @@ static void on_answer(const json_t *result, const GError *error, gpointer user)
     if (!g_str_equal(lookup->filter, table_get_filter(lookup->table)))
         return;
 
-    JSON_EACH (guest, json_object_get(result, "guests"))
-        add_guest(lookup, wire_get_string(guest, "id", NULL));
-    JSON_EACH (volume, json_object_get(result, "volumes"))
-        if (!json_is_null(json_object_get(volume, "users")))
-            add_guest(lookup, wire_get_string(volume, "owner", NULL));
+    WIRE_EACH (cluster_guest_item, guest, cluster_guests_result(result).guests)
+        add_guest(lookup, WIRE_OR(guest, id, NULL));
+    WIRE_EACH (volume_item, volume, volume_list_result(result).volumes)
+        if (!json_is_null(json_object_get(volume.json, "users")))
+            add_guest(lookup, volume.owner);
 
     console_queue_redraw(lookup->console);
     ask_next_node(lookup);

@@ -167,7 +167,7 @@ static void put_problems(Painter *painter)
 
         offer_line(painter, NOW_FIRST_PROBLEM + i);
         put_sign(painter, role, role == ROLE_ERROR ? GLYPH_FAILED : GLYPH_ATTENTION);
-        put_paragraph(painter, SIGN, role, wire_get_string(issue, "text", ""), PROBLEM_ROWS);
+        put_paragraph(painter, SIGN, role, issue_of(issue).text, PROBLEM_ROWS);
     }
 
     if (count > NOW_PROBLEMS) {

@@ -3,23 +3,24 @@
 
 #include "backend/base/size.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/results.h"
 #include "backend/wire/values/pool_usage.h"
 
 static void show_resource_pool_usage(const ListPage *page, const json_t *row, Page *out)
 {
     g_autoptr(json_t) usage = json_array();
     for (guint node = 0; node < MODEL_NODES_MAX; node++)
-        pool_usage_merge(
-            usage, json_object_get(list_page_get_reply_from_node(page, 1, node), "usage"));
+        pool_usage_merge(usage,
+                         pool_usage_result(list_page_get_reply_from_node(page, 1, node)).usage);
 
-    const char *pool = wire_get_string(row, "pool", "");
+    const PoolItem item = pool_item(row);
+    const char *pool = WIRE_OR(item, pool, "");
     const gint64 cores = pool_usage_sum(usage, pool, "cores");
     g_autofree char *memory_text = size_format((guint64)pool_usage_sum(usage, pool, "memory"));
     g_autofree char *disk_text = size_format((guint64)pool_usage_sum(usage, pool, "disk"));
 
-    page_add_label_and_value(
-        out, "Self-service",
-        json_object_get(row, "self_service") ? "yes" : "no: needs privacy or a quota");
+    page_add_label_and_value(out, "Self-service",
+                             item.self_service ? "yes" : "no: needs privacy or a quota");
     if (list_page_get_query_reply(page, 1))
         page_add_field_printf(out, "In use", "cores %d, memory %s, disk %s", (int)cores,
                               memory_text, disk_text);

@@ -3,6 +3,7 @@
 #include "backend/base/error.h"
 #include "backend/wire/params/results.h"
 #include "backend/wire/remedy.h"
+#include "backend/wire/task.h"
 #include "backend/wire/values/accept.h"
 #include "tui/screen/markup.h"
 #include "tui/view/list_view.h"
@@ -115,10 +116,11 @@ static void restore_plan_free(Overlay *overlay)
 
 static char *describe_restore(const json_t *result)
 {
+    const ResultNotes notes = result_notes(result);
     GString *text = g_string_new(NULL);
-    STRINGS_EACH (remark, wire_strings_from_json(json_object_get(result, "remarks")))
+    STRINGS_EACH (remark, notes.remarks)
         g_string_append_printf(text, "- %s\n", remark);
-    STRINGS_EACH (warning, wire_strings_from_json(json_object_get(result, "warnings")))
+    STRINGS_EACH (warning, notes.warnings)
         g_string_append_printf(text, FORM_WARNING "%s\n", warning);
     return g_string_free(text, FALSE);
 }
@@ -133,13 +135,13 @@ static void on_plan_ended(const json_t *task, const GError *error, gpointer user
     plan->call = NULL;
     console_remove_overlay(console, &plan->overlay);
 
-    const char *refusal = error ? error->message : wire_get_string(task, "error", NULL);
+    const char *refusal = error ? error->message : task_item(task).error;
     if (refusal) {
         console_show_refusal(console, action, NULL, refusal);
         return;
     }
 
-    g_autofree char *text = describe_restore(json_object_get(task, "result"));
+    g_autofree char *text = describe_restore(task_result_of(task));
     json_object_set(given, "guest", json_object_get(given, "over"));
     console_begin_action(
         console, action,
@@ -155,8 +157,8 @@ static void on_plan_started(const json_t *reply, const GError *error, gpointer u
     }
 
     plan->call = cluster_call(console_current_cluster(plan->console), plan->node, "task.wait",
-                              json_pack("{s:s}", "task", wire_get_string(reply, "task", "")),
-                              PLAN_DEADLINE, on_plan_ended, plan);
+                              json_pack("{s:s}", "task", task_reply(reply).task), PLAN_DEADLINE,
+                              on_plan_ended, plan);
 }
 
 static void restore_backup(ListPage *page, const json_t *row, const char *action)

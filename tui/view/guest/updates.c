@@ -1,6 +1,7 @@
 /* The pending updates of all guests, with the progress of those that are being updated. */
 #include "tui/view/list_view.h"
 
+#include "backend/updates/packages.h"
 #include "backend/wire/params/results.h"
 
 /* Returns the task that holds the row's guest, or NULL. */
@@ -32,11 +33,10 @@ static void amend_row(const ListPage *page, json_t *row)
 static void show_packages(const ListPage *page, const json_t *row, Page *out)
 {
     const GuestUpdatesItem item = guest_updates_item(row);
-    JSON_EACH (package, item.packages)
-        page_add_field_printf(
-            out, wire_get_string(package, "package", "?"), "%s -> %s%s",
-            wire_get_string(package, "old", "none"), wire_get_string(package, "new", "removed"),
-            wire_get_boolean(package, "security", FALSE) ? " (security)" : "");
+    WIRE_EACH (package_change, package, item.packages)
+        page_add_field_printf(out, WIRE_OR(package, package, "?"), "%s -> %s%s",
+                              WIRE_OR(package, old, "none"), WIRE_OR(package, new, "removed"),
+                              package.security ? " (security)" : "");
 
     const gint64 unlisted = item.pending - (gint64)json_array_size(item.packages);
     if (unlisted > 0)

@@ -295,9 +295,8 @@ static const char *const *dashboard_key_hints(gpointer data)
 static char *dashboard_text_to_copy(gpointer data)
 {
     const Dashboard *view = data;
-    return view->focus == HOME_VERDICT
-               ? g_strdup(wire_get_string(view->verdict.selected, "text", NULL))
-               : NULL;
+    const Issue selected = issue_of(view->verdict.selected);
+    return view->focus == HOME_VERDICT ? g_strdup(WIRE_OR(selected, text, NULL)) : NULL;
 }
 
 static Table *dashboard_table(gpointer data)

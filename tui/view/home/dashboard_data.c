@@ -28,8 +28,9 @@ static void on_backup_jobs_loaded(const json_t *result, const GError *error, gpo
     DashboardData *facts = user;
     if (!record_dashboard_query_result(facts, HOME_JOBS, error))
         return;
-    wire_json_unref_and_set(&facts->jobs, json_incref(json_object_get(result, "jobs")));
-    facts->uncovered = (guint)json_array_size(json_object_get(result, "uncovered"));
+    const BackupJobsResult listed = backup_jobs_result(result);
+    wire_json_unref_and_set(&facts->jobs, json_deep_copy(listed.jobs));
+    facts->uncovered = (guint)json_array_size(listed.uncovered);
 }
 
 static void on_notify_targets_reply(const json_t *result, const GError *error, gpointer user)
@@ -40,8 +41,8 @@ static void on_notify_targets_reply(const json_t *result, const GError *error, g
 
     /* A monitor gets heartbeats, but no messages. */
     facts->recipients = 0;
-    JSON_EACH (target, json_object_get(result, "targets"))
-        if (!wire_get_integer(target, "heartbeat", 0))
+    WIRE_EACH (notify_item, target, notify_list_result(result).targets)
+        if (!target.heartbeat)
             facts->recipients++;
 }
 
@@ -51,17 +52,17 @@ static void on_volumes_listed(const json_t *result, const GError *error, gpointe
     if (!record_dashboard_query_result(facts, HOME_IMAGES, error))
         return;
     facts->images = 0;
-    JSON_EACH (volume, json_object_get(result, "volumes"))
+    JSON_EACH (volume, volume_list_result(result).volumes)
         facts->images += volume_is_image(volume);
 }
 
 static void on_failover_preview(const json_t *result, const GError *error, gpointer user)
 {
+    const HaPreviewResult preview = ha_preview_result(result);
     DashboardData *facts = user;
     g_clear_pointer(&facts->losses, json_decref);
-    if (record_dashboard_query_result(facts, HOME_LOSSES, error) &&
-        wire_get_integer(result, "protected", 0) > 0)
-        facts->losses = json_incref(json_object_get(result, "nodes"));
+    if (record_dashboard_query_result(facts, HOME_LOSSES, error) && preview.protected > 0)
+        facts->losses = json_deep_copy(preview.nodes);
 }
 
 static void send_query(DashboardData *facts, guint question, guint node, const char *method,
@@ -169,13 +170,13 @@ static void add_failure_tolerance(const DashboardData *facts, Lines *lines)
     }
 
     g_autoptr(GString) names = g_string_new(NULL);
-    JSON_EACH (node, facts->losses)
-        if (json_equal(json_object_get(node, "borne"), json_object_get(worst, "borne")))
-            text_append_item(names, " or ", "%s", wire_get_string(node, "node", "?"));
+    WIRE_EACH (node_loss_item, node, facts->losses)
+        if (g_str_equal(node.borne, node_loss_item(worst).borne))
+            text_append_item(names, " or ", "%s", WIRE_OR(node, node, "?"));
 
     if (grave)
         add_line(lines, ROLE_WARNING, GLYPH_FAILED, "The loss of %s isn't tolerated: %s",
-                 names->str, wire_get_string(grave, "reason", ""));
+                 names->str, node_loss_item(grave).reason);
     else
         add_line(lines, ROLE_DIM, GLYPH_STOPPED, "The loss of %s stops guests without HA",
                  names->str);

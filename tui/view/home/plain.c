@@ -115,7 +115,7 @@ static void print_problems(const Model *model, const ProblemFeed *feed)
         if (!issue_is_error_or_warning(issue))
             continue;
 
-        g_autofree char *text = text_sanitize(wire_get_string(issue, "text", ""));
+        g_autofree char *text = text_sanitize(issue_of(issue).text);
         printf("%s %s\n", issue_has_severity(issue, "error") ? "ERROR" : "WARNING", text);
     }
 }

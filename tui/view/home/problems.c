@@ -2,6 +2,7 @@
  * counts the advice. */
 #include "tui/view/list_view.h"
 
+#include "backend/wire/params/results.h"
 #include "tui/app/issue_list.h"
 #include "tui/model/findings.h"
 #include "tui/widget/shorten.h"
@@ -33,8 +34,9 @@ static void add_issue_row(const ListPage *page, json_t *issue, json_t *rows)
 
 static void add_accepted_row(json_t *acceptance, json_t *rows)
 {
-    const char *finding = wire_get_string(acceptance, "finding", "");
-    const char *reason = wire_get_string(acceptance, "reason", "");
+    const AcceptedItem accepted = accepted_item(acceptance);
+    const char *finding = WIRE_OR(accepted, finding, "");
+    const char *reason = WIRE_OR(accepted, reason, "");
     json_t *row = list_add_row(rows, acceptance);
 
     wire_set_string(row, "severity", "accepted");
@@ -60,12 +62,12 @@ static void problems_to_rows(const ListPage *page, const json_t *nothing, json_t
 
     add_advice_rows(page, advice, "error", rows);
     JSON_EACH (issue, issue_list_get_issues(list_page_get_console(page)->attention))
-        if (!g_str_has_prefix(wire_get_string(issue, "key", ""), ISSUE_CHECK_PREFIX))
+        if (!g_str_has_prefix(issue_of(issue).key, ISSUE_CHECK_PREFIX))
             add_issue_row(page, issue, rows);
     add_advice_rows(page, advice, "advice", rows);
 
     JSON_EACH (acceptance,
-               json_object_get(list_page_get_query_reply(page, ACCEPTED), "accepted"))
+               doctor_accepted_result(list_page_get_query_reply(page, ACCEPTED)).accepted)
         add_accepted_row(acceptance, rows);
 }
 

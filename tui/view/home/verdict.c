@@ -27,11 +27,6 @@ static const json_t *get_issues(const Verdict *verdict)
     return issue_list_get_issues(verdict->console->attention);
 }
 
-static const char *get_text(const json_t *issue, const char *member)
-{
-    return wire_get_string(issue, member, "");
-}
-
 static int measure_text(const char *text)
 {
     return text_display_width(text, true);
@@ -40,7 +35,7 @@ static int measure_text(const char *text)
 /* The caller frees the result. */
 static char *format_name(const json_t *issue)
 {
-    const char *name = get_text(issue, "name"), *node = get_text(issue, "node");
+    const char *name = issue_of(issue).name, *node = issue_of(issue).node;
     if (!*node || strchr(name, '@') || g_str_has_prefix(name, node))
         return g_strdup(name);
     return g_strjoin("@", name, node, NULL);
@@ -81,7 +76,7 @@ static void draw_sign_and_time(const json_t *issue, Screen *screen, Box line)
     draw_glyph(screen, line.row, line.column + 2, issue_list_choose_role(issue), sign);
 
     char when[16] = "";
-    const double time = wire_get_number(issue, "time", 0);
+    const double time = issue_of(issue).time;
     const double age = (double)wire_now_unix_seconds() - time;
     if (age < DAY)
         units_format_time_of_day(time, FALSE, when, sizeof when);
@@ -116,14 +111,14 @@ static void add_wrapped_text(GPtrArray *lines, const char *text, int columns)
 static void add_guests(GPtrArray *lines, const json_t *issue, int columns)
 {
     enum { REST = sizeof "  and 10000 more" - 1 };
-    json_t *guests = json_object_get(issue, "guests");
+    const json_t *guests = issue_of(issue).guests;
     g_autoptr(GString) line = g_string_new("Guests:");
     size_t left = json_object_size(guests);
     int rows = 1;
 
     JSON_MEMBERS (key, guest, guests) {
         const char *name = json_string_value(guest);
-        if (json_object_size(guests) == 1 && g_str_equal(name, get_text(issue, "name")))
+        if (json_object_size(guests) == 1 && g_str_equal(name, issue_of(issue).name))
             return;
 
         const int kept = rows == GUEST_ROWS && left > 1 ? REST : 0;
@@ -149,8 +144,9 @@ static void add_guests(GPtrArray *lines, const json_t *issue, int columns)
 static GPtrArray *describe_worst(const Verdict *verdict, const json_t *issue, int columns)
 {
     GPtrArray *lines = g_ptr_array_new_with_free_func(g_free);
-    const char *cause = get_text(issue, "cause");
-    const char *text = wire_get_string(issue, "lead", get_text(issue, "text"));
+    const Issue worst = issue_of(issue);
+    const char *cause = worst.cause;
+    const char *text = WIRE_OR(worst, lead, worst.text);
     g_autofree char *remedy = issue_list_describe_remedy(verdict->console->attention, issue);
     g_autofree char *name = format_name(issue);
     g_autofree char *head = g_strjoin("  ", name, cause, NULL);
@@ -226,7 +222,7 @@ static char *describe_advice(const Verdict *verdict)
     int tips = 0;
     JSON_EACH (issue, get_issues(verdict))
         if (issue_has_severity(issue, "advice"))
-            tips += 1 + (int)wire_get_integer(issue, "more", 0);
+            tips += 1 + (int)issue_of(issue).more;
     if (!tips)
         return NULL;
 
@@ -255,7 +251,7 @@ static IssueColumns measure_columns(const Verdict *verdict, guint first, Box box
 
         g_autofree char *remedy =
             issue_list_describe_remedy(verdict->console->attention, issue);
-        widths.cause = MAX(widths.cause, measure_text(get_text(issue, "cause")));
+        widths.cause = MAX(widths.cause, measure_text(issue_of(issue).cause));
         widths.remedy = MAX(widths.remedy, measure_text(remedy));
     }
 
@@ -280,7 +276,7 @@ static void draw_issue(const Verdict *verdict, const json_t *issue, IssueColumns
     Box cell = {line.row, line.column + INDENT + widths.name + GAP, 1, widths.cause};
     if (is_news)
         cell.columns += GAP + widths.remedy;
-    draw_shortened(screen, cell, ROLE_TEXT, get_text(issue, "cause"));
+    draw_shortened(screen, cell, ROLE_TEXT, issue_of(issue).cause);
     if (is_news)
         return;
 
@@ -333,10 +329,9 @@ void verdict_select_worst(Verdict *verdict)
 /* The cursor stays on the issue that the user chose. */
 static void follow_selected_issue(Verdict *verdict)
 {
-    const json_t *key = json_object_get(verdict->selected, "key");
-
-    JSON_EACH (issue, get_issues(verdict))
-        if (verdict->moved && json_equal(json_object_get(issue, "key"), key))
+    const char *key = issue_of(verdict->selected).key;
+    WIRE_EACH (issue_of, issue, get_issues(verdict))
+        if (verdict->moved && g_str_equal(issue.key, key))
             verdict->list.at = (guint)EACH_INDEX(issue);
     select_issue_at_cursor(verdict);
 }
@@ -425,8 +420,7 @@ const char *const *verdict_get_key_hints(Verdict *verdict)
 {
     const char *enter =
         issue_list_get_enter_key_label(verdict->console->attention, verdict->selected);
-    const bool has_both =
-        json_object_get(verdict->selected, "log") && !g_str_equal(enter, "log");
+    const bool has_both = issue_of(verdict->selected).log && !g_str_equal(enter, "log");
     const char *keys[] = {
         "Enter",   enter, has_both ? "l" : "w", has_both ? "log" : "details", "x",
         "dismiss", NULL};

@@ -1,6 +1,8 @@
 /* The firewall's pages: the overview of everything that can have rules, rules with hit counts,
  * aliases and IP sets, options, and dropped packets. */
 #include "tui/model/firewall.h"
+#include "backend/wire/params/firewall.h"
+#include "backend/wire/params/results.h"
 #include "tui/app/form/firewall_form.h"
 #include "tui/view/list_view.h"
 #include "tui/view/views.h"
@@ -46,9 +48,9 @@ static void open_firewall_view(ListPage *page, const ViewClass *view, const char
 
 static const char *local_network_alias_address(const json_t *answer)
 {
-    return firewall_name(
-               wire_array_find(firewall_names(answer).aliases, "name", "local_network"))
-        .address;
+    const FirewallAliasItem alias = firewall_alias_item(
+        wire_array_find(firewall_list_result(answer).aliases, "name", "local_network"));
+    return WIRE_OR(alias, address, NULL);
 }
 
 /* Adds a note on the built-in management access, which no rule or IP set entry shows. */
@@ -70,23 +72,45 @@ static void add_firewall_state_header(const ListPage *page, const json_t *answer
     if (!state)
         return;
 
+    const FirewallListResult firewall = firewall_list_result(answer);
     *state = g_ascii_toupper(*state);
-    page_add_line(out, wire_get_boolean(answer, "enabled", FALSE) ? ROLE_TEXT : ROLE_DIM,
-                  state);
-    JSON_EACH (remark, json_object_get(answer, "remarks"))
-        page_add_line(out, ROLE_WARNING, json_string_value(remark));
+    page_add_line(out, firewall.enabled ? ROLE_TEXT : ROLE_DIM, state);
+    STRINGS_EACH (remark, firewall.remarks)
+        page_add_line(out, ROLE_WARNING, remark);
     add_management_ipset_note(page, answer, out);
 }
 
 static void toggle_firewall(ListPage *page, const json_t *listed, const char *target)
 {
-    begin_firewall_action(page,
-                          wire_get_boolean(listed, "enabled", FALSE) ? "firewall.disable"
-                                                                     : "firewall.enable",
-                          json_pack("{s:s}", "target", target));
+    begin_firewall_action(
+        page, firewall_list_result(listed).enabled ? "firewall.disable" : "firewall.enable",
+        json_pack("{s:s}", "target", target));
 }
 
 /* ---- rules ---- */
+
+/* A default policy has neither a position nor a switch. */
+static void add_rule_form_values(const FirewallRuleItem *rule)
+{
+    json_t *row = rule->json;
+    if (!rule->given.pos || !WIRE_OR(*rule, enabled, true))
+        wire_set_nonempty_string(row, LIST_ROLE, "dim");
+
+    json_t *fields = firewall_form_parse_rule(rule->rule);
+    (void)json_object_update_new(fields,
+                                 json_pack("{s:s*,s:o*}", "comment", rule->comment, "at",
+                                           rule->given.pos ? json_integer(rule->pos) : NULL));
+    wire_set_boolean(row, "simple", fields);
+    json_object_set_new(row, "fields", fields);
+
+    g_autofree char *line = g_strjoin(" # ", rule->rule, rule->comment, NULL);
+    const FirewallSetParams now = {
+        .rule = line,
+        .enabled = rule->enabled,
+        .to = rule->pos,
+        .given = {.enabled = rule->given.enabled, .to = rule->given.pos}};
+    json_object_set_new(row, "now", firewall_set_params_json(&now));
+}
 
 /* Every node reports the same rules, with its own hit counts. */
 static void rules_to_rows(const ListPage *page, const json_t *answer, json_t *rows)
@@ -103,24 +127,8 @@ static void rules_to_rows(const ListPage *page, const json_t *answer, json_t *ro
     }
 
     firewall_add_rule_rows(listed, rows);
-    JSON_EACH (row, rows) {
-        const char *comment = wire_get_string(row, "comment", NULL);
-        if (!json_object_get(row, "pos") || !wire_get_boolean(row, "enabled", TRUE))
-            wire_set_nonempty_string(row, LIST_ROLE, "dim");
-
-        json_t *fields = firewall_form_parse_rule(wire_get_string(row, "rule", ""));
-        (void)json_object_update_new(fields, json_pack("{s:s*,s:O*}", "comment", comment, "at",
-                                                       json_object_get(row, "pos")));
-        wire_set_boolean(row, "simple", fields);
-        json_object_set_new(row, "fields", fields);
-        json_object_set_new(
-            row, "now",
-            json_pack("{s:o,s:O*,s:O*}", "rule",
-                      json_sprintf("%s%s%s", wire_get_string(row, "rule", ""),
-                                   comment ? " # " : "", comment ? comment : ""),
-                      "enabled", json_object_get(row, "enabled"), "to",
-                      json_object_get(row, "pos")));
-    }
+    WIRE_EACH (firewall_rule_item, rule, rows)
+        add_rule_form_values(&rule);
 }
 
 static void open_restrict_management_form(ListPage *page, const json_t *row)
@@ -140,10 +148,11 @@ static void open_restrict_management_form(ListPage *page, const json_t *row)
 
 static void toggle_rule(ListPage *page, const json_t *row)
 {
+    const FirewallRuleItem rule = firewall_rule_item(row);
     begin_firewall_action(page, "firewall.rule.switch",
-                          json_pack("{s:O,s:O,s:b}", "pos", json_object_get(row, "pos"),
-                                    "digest", json_object_get(row, "digest"), "enabled",
-                                    !wire_get_boolean(row, "enabled", TRUE)));
+                          json_pack("{s:I,s:O,s:b}", "pos", (json_int_t)rule.pos, "digest",
+                                    json_object_get(row, "digest"), "enabled",
+                                    !WIRE_OR(rule, enabled, true)));
 }
 
 static void toggle_current_firewall_enabled(ListPage *page, const json_t *row)
@@ -223,12 +232,12 @@ LIST_VIEW(view_guest_firewall, own_rules, .name = "guest-firewall", .title = "Fi
 
 static void add_firewall_option_row_fields(const ListPage *page, json_t *row)
 {
-    json_t *option = json_sprintf("%s=%s", wire_get_string(row, "option", ""),
-                                  wire_get_string(row, "value", ""));
-    json_object_set(row, "target",
-                    json_object_get(list_page_get_query_reply(page, 0), "target"));
+    const FirewallOptionItem item = firewall_option_item(row);
+    json_t *option = json_sprintf("%s=%s", item.option, item.value);
+    wire_set_nonempty_string(row, "target",
+                             firewall_list_result(list_page_get_query_reply(page, 0)).target);
     json_object_set_new(row, "now", json_pack("{s:[o]}", "options", option));
-    if (!wire_get_boolean(row, "given", FALSE))
+    if (!item.given_)
         wire_set_nonempty_string(row, LIST_ROLE, "dim");
 }
 
@@ -297,33 +306,31 @@ LIST_VIEW(view_firewall_names, names, .name = "firewall-names", .title = "Aliase
 
 static void cluster_firewall_to_rows(const ListPage *page, const json_t *answer, json_t *rows)
 {
-    json_array_append_new(rows,
-                          json_pack("{s:s,s:O,s:s,s:s}", "target", "cluster", "enabled",
-                                    json_object_get(answer, "enabled"), "switches", "yes",
-                                    "comment", "rules for every node; aliases and IP sets"));
-    JSON_EACH (group, json_object_get(answer, "groups"))
-        json_array_append_new(
-            rows, json_pack("{s:o,s:O,s:O*}", "target",
-                            json_sprintf("group/%s", wire_get_string(group, "name", "")),
-                            "name", json_object_get(group, "name"), "comment",
-                            json_object_get(group, "comment")));
+    const FirewallListResult cluster = firewall_list_result(answer);
+    json_array_append_new(rows, json_pack("{s:s,s:b,s:s,s:s}", "target", "cluster", "enabled",
+                                          cluster.enabled, "switches", "yes", "comment",
+                                          "rules for every node; aliases and IP sets"));
+    WIRE_EACH (firewall_group_item, group, cluster.groups)
+        json_array_append_new(rows, json_pack("{s:o,s:s,s:s*}", "target",
+                                              json_sprintf("group/%s", group.name), "name",
+                                              group.name, "comment", group.comment));
 }
 
 static void append_firewall_row_for_node(const ListPage *page, const json_t *answer,
                                          json_t *rows)
 {
-    const json_t *trial = json_object_get(answer, "trial");
-    json_array_append_new(
-        rows,
-        json_pack("{s:o,s:O,s:s,s:O,s:o*,s:o*}", "target",
-                  json_sprintf("node/%s", wire_get_string(answer, "node", "")), "enabled",
-                  json_object_get(answer, "enabled"), "switches", "yes", "guests",
-                  json_object_get(answer, "guests"), "problem",
-                  json_incref(json_array_get(json_object_get(answer, "problems"), 0)),
-                  "comment",
-                  json_is_object(trial) ? json_sprintf("on trial: undone in %d s",
-                                                       (int)wire_get_integer(trial, "left", 0))
-                                        : NULL));
+    const FirewallStatusResult status = firewall_status_result(answer);
+    if (!status.given.guests)
+        return; /* a tenant is not told of them, and gets no row for the node */
+
+    const FirewallTrialStatus trial = firewall_trial_status(status.trial);
+    json_t *row = json_pack("{s:o,s:b,s:s,s:I,s:s*}", "target",
+                            json_sprintf("node/%s", status.node), "enabled", status.enabled,
+                            "switches", "yes", "guests", (json_int_t)status.guests, "problem",
+                            wire_strings_get_nth(status.problems, 0));
+    if (trial.id)
+        wire_set_string_printf(row, "comment", "on trial: undone in %d s", (int)trial.left);
+    json_array_append_new(rows, row);
 }
 
 /* The cluster stores each node's rules, so another member can show and change them. */

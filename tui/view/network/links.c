@@ -2,6 +2,8 @@
  * node's page. */
 #include "tui/view/list_view.h"
 
+#include "backend/wire/params/results.h"
+
 static const ListColumn columns[] = {{"addresses", "Addresses"}, {"mac", "MAC address"}, {0}};
 
 static const ListAction actions_of_links[] = {
@@ -23,7 +25,8 @@ static void add_table_of_attached_guests(const ListPage *page, const json_t *row
     const Model *model = list_page_get_inventory_model(page);
     const GPtrArray *links = model_get_objects_of_kind(model, OBJECT_LINK),
                     *guests = model_get_objects_of_kind(model, OBJECT_GUEST);
-    const char *id = wire_get_string(row, "id", "");
+    const LinkItem bridge = link_item(row);
+    const char *id = WIRE_OR(bridge, id, "");
 
     TextTable *table = text_table_new(titles);
     PTR_EACH (const ModelLink, link, links) {

@@ -2,6 +2,8 @@
  * names. */
 #include "tui/view/list_view.h"
 
+#include "backend/wire/params/results.h"
+
 static const ListColumn device_columns[] = {
     {"source", "Device"},   {"kind", "Kind"},         {"description", "Model"},
     {"mapping", "Mapping"}, {"used_by", "Used by"},   {"group", "IOMMU group", LIST_NUMBER},
@@ -26,8 +28,9 @@ static const ListColumn mapping_columns[] = {{"mapping", "Mapping"}, {"node", "N
 
 static char *describe_device_location(const ListPage *page, const json_t *row)
 {
-    return g_strdup_printf("It is %s on %s.", wire_get_string(row, "source", "a device"),
-                           wire_get_string(row, "node", "its node"));
+    const MappingItem mapping = mapping_item(row);
+    return g_strdup_printf("It is %s on %s.", WIRE_OR(mapping, source, "a device"),
+                           WIRE_OR(mapping, node, "its node"));
 }
 
 static const ListAction mapping_actions[] = {

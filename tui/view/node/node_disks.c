@@ -1,30 +1,30 @@
 /* A node's disks: their use and health, wiping them, and making a storage of them. */
 #include "tui/view/list_view.h"
 
+#include "backend/wire/params/results.h"
+
 static void format_disk_row(const ListPage *page, json_t *row)
 {
-    if (json_object_get(row, "wear"))
-        wire_set_string_printf(row, "wear", "%d%%", (int)wire_get_integer(row, "wear", 0));
-    if (json_object_get(row, "temperature"))
-        wire_set_string_printf(row, "temperature", "%d C",
-                               (int)wire_get_integer(row, "temperature", 0));
-    if (json_object_get(row, "refusal"))
-        wire_set_string_printf(row, "refusal", "It %s", wire_get_string(row, "refusal", ""));
+    const DiskItem disk = disk_item(row);
+    if (disk.given.wear)
+        wire_set_string_printf(row, "wear", "%d%%", (int)disk.wear);
+    if (disk.given.temperature)
+        wire_set_string_printf(row, "temperature", "%d C", (int)disk.temperature);
+    if (disk.refusal)
+        wire_set_string_printf(row, "refusal", "It %s", disk.refusal);
 
-    if (g_str_equal(wire_get_string(row, "health", ""), "failing"))
+    if (g_str_equal(disk.health, "failing"))
         wire_set_nonempty_string(row, LIST_ROLE, "error");
-    else if (json_object_get(row, "parent"))
+    else if (disk.parent)
         wire_set_nonempty_string(row, LIST_ROLE, "dim");
 }
 
 static void add_pool_problems_to_page(const ListPage *page, const json_t *answer, Page *out)
 {
-    JSON_EACH (pool, json_object_get(answer, "pools"))
-        if (json_object_get(pool, "problem"))
-            page_add_linef(
-                out, ROLE_ERROR, "%s (%s) is %s: %s; %s", wire_get_string(pool, "pool", ""),
-                wire_get_string(pool, "kind", ""), wire_get_string(pool, "state", ""),
-                wire_get_string(pool, "problem", ""), wire_get_string(pool, "remedy", ""));
+    WIRE_EACH (disk_pool_item, pool, disk_list_result(answer).pools)
+        if (pool.problem)
+            page_add_linef(out, ROLE_ERROR, "%s (%s) is %s: %s; %s", pool.pool, pool.kind,
+                           pool.state, pool.problem, pool.remedy);
 }
 
 static const ListColumn columns[] = {{"disk", "Disk"},
@@ -44,23 +44,21 @@ static const ListColumn columns[] = {{"disk", "Disk"},
 
 static char *describe_disk_to_wipe(const ListPage *page, const json_t *row)
 {
+    const DiskItem disk = disk_item(row);
     g_autofree char *size = page_format_bytes(row, "size");
-    return g_strdup_printf("%s on %s: %s, %s, serial %s: %s.", wire_get_string(row, "disk", ""),
-                           wire_get_string(row, "node", ""), size ? size : "no size",
-                           wire_get_string(row, "model", "no model"),
-                           wire_get_string(row, "serial", "unknown"),
-                           wire_get_string(row, "use", ""));
+    return g_strdup_printf("%s on %s: %s, %s, serial %s: %s.", disk.disk, disk.node,
+                           size ? size : "no size", WIRE_OR(disk, model, "no model"),
+                           WIRE_OR(disk, serial, "unknown"), disk.use);
 }
 
 /* Opens the form, preset to the selected disk if that is unused. */
 static void create_storage(ListPage *page, const json_t *row)
 {
+    const DiskItem disk = disk_item(row);
     list_begin_action(
         page, "disk.create",
         (ActionCall){.node = list_page_get_node_for_row(page, row),
-                     .preset = wire_get_boolean(row, "unused", FALSE)
-                                   ? json_pack("{s:[O]}", "disks", json_object_get(row, "disk"))
-                                   : NULL});
+                     .preset = disk.unused ? json_pack("{s:[s]}", "disks", disk.disk) : NULL});
 }
 
 static const ListAction actions_of_disks[] = {

@@ -4,7 +4,9 @@
 #include "backend/base/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
+#include "backend/wire/params/results.h"
 #include "backend/wire/recovery_plan.h"
+#include "backend/wire/task.h"
 #include "tui/app/action/call.h"
 #include "tui/app/console_private.h"
 #include "tui/app/issue_list.h"
@@ -130,7 +132,7 @@ static void finish_recovery_planning(Recovery *self, bool planned, const char *p
 static void on_recovery_plan_reply(const json_t *task, const GError *error, gpointer user)
 {
     Recovery *self = user;
-    const json_t *rows = json_object_get(json_object_get(task, "result"), "guests");
+    const json_t *rows = guest_recover_result(task_result_of(task)).guests;
     self->ask = NULL;
 
     JSON_EACH (row, rows) {
@@ -142,9 +144,9 @@ static void on_recovery_plan_reply(const json_t *task, const GError *error, gpoi
             json_array_append_new(self->rows, json_copy(row));
     }
 
-    finish_recovery_planning(self, rows != NULL,
-                             error ? error->message
-                                   : wire_get_string(task, rows ? "warning" : "error", NULL));
+    const TaskItem ended = task_item(task);
+    const char *trouble = rows ? ended.warning : ended.error;
+    finish_recovery_planning(self, rows != NULL, error ? error->message : trouble);
 }
 
 static void on_recovery_planning_started(const json_t *result, const GError *error,
@@ -158,8 +160,8 @@ static void on_recovery_planning_started(const json_t *result, const GError *err
     else
         self->ask =
             cluster_call(console_current_cluster(self->console), self->planner, "task.wait",
-                         json_pack("{s:s}", "task", wire_get_string(result, "task", "")),
-                         DEADLINE, on_recovery_plan_reply, self);
+                         json_pack("{s:s}", "task", task_reply(result).task), DEADLINE,
+                         on_recovery_plan_reply, self);
 }
 
 static void recovery_view_tick(gpointer data)

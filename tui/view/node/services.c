@@ -1,5 +1,6 @@
 /* A node's services, and a live view of its journal. */
 #include "backend/base/error.h"
+#include "backend/wire/params/results.h"
 #include "tui/model/parameter.h"
 #include "tui/view/list_view.h"
 #include "tui/view/views.h"
@@ -29,9 +30,8 @@ typedef struct {
     Overlay *form;
 } LogView;
 
-static Role style_for_log_priority(const json_t *entry)
+static Role style_for_log_priority(const char *priority)
 {
-    const char *priority = wire_get_string(entry, "priority", "");
     if (text_is_any(priority, "emerg", "alert", "crit", "err"))
         return ROLE_ERROR;
     return g_str_equal(priority, "warning") ? ROLE_WARNING : ROLE_TEXT;
@@ -44,7 +44,8 @@ static void on_log_entries(const json_t *result, const GError *error, gpointer u
     g_clear_pointer(&view->trouble, g_free);
     console_queue_redraw(view->console);
 
-    if (error || !wire_get_string(result, "cursor", NULL))
+    const NodeJournalResult journal = node_journal_result(result);
+    if (error || !journal.cursor)
         view->due = g_get_monotonic_time() + (gint64)AGAIN * G_USEC_PER_SEC;
     if (error) {
         view->trouble = g_strdup(error->message);
@@ -53,12 +54,13 @@ static void on_log_entries(const json_t *result, const GError *error, gpointer u
 
     if (!view->cursor) {
         pager_set_text(view->pager, "");
-        view->is_cut = wire_get_boolean(result, "more", FALSE);
+        view->is_cut = journal.more;
     }
-    JSON_EACH (entry, json_object_get(result, "entries"))
-        pager_add_line(view->pager, wire_get_string(entry, "line", ""),
-                       &(PagerStyle){.role = (guint8)style_for_log_priority(entry), .hang = 2});
-    text_replace_with_copy(&view->cursor, wire_get_string(result, "cursor", NULL));
+    WIRE_EACH (journal_entry_item, entry, journal.entries)
+        pager_add_line(
+            view->pager, entry.line,
+            &(PagerStyle){.role = (guint8)style_for_log_priority(entry.priority), .hang = 2});
+    text_replace_with_copy(&view->cursor, journal.cursor);
 }
 
 static void poll_log_if_due(gpointer data)
@@ -198,9 +200,10 @@ const ViewClass view_node_log = {.name = "node-log",
 
 static void open_log(ListPage *page, const json_t *row)
 {
+    const ServiceItem service = service_item(row);
     InventoryRef subject = *list_page_get_inventory_ref(page);
     /* Truncate an overlong unit name and append "*", so that it still matches as a glob. */
-    const char *unit = wire_get_string(row, "unit", "");
+    const char *unit = WIRE_OR(service, unit, "");
     const int room = (int)(sizeof subject.what - sizeof "unit=*");
     g_snprintf(subject.what, sizeof subject.what, "unit=%.*s%s", room, unit,
                (int)strlen(unit) > room ? "*" : "");

@@ -97,8 +97,8 @@ static StepState done_if(bool done)
 
 static void add_keyboard_step(json_t *rows, const json_t *setup)
 {
-    const char *layout = wire_get_string(setup, "layout", NULL);
-    const char *variant = wire_get_string(setup, "variant", NULL);
+    const char *layout = node_setup_result(setup).layout;
+    const char *variant = node_setup_result(setup).variant;
     g_autofree char *value = g_strjoin(" ", layout ? layout : "not set: us", variant, NULL);
 
     json_t *row = add_step(
@@ -113,7 +113,7 @@ static void add_keyboard_step(json_t *rows, const json_t *setup)
 
 static void add_name_step(json_t *rows, const json_t *setup)
 {
-    const char *name = wire_get_string(setup, "name", NULL);
+    const char *name = node_setup_result(setup).name;
     const bool preset = text_is_any(name, "localhost", "debian", "gantry");
 
     json_t *row = add_step(
@@ -145,7 +145,7 @@ static void add_network_step(json_t *rows, const ListPage *page)
 
 static void add_time_step(json_t *rows, const json_t *setup)
 {
-    const char *zone = wire_get_string(setup, "zone", NULL);
+    const char *zone = node_setup_result(setup).zone;
 
     json_t *row = add_step(
         rows, (Step){.step = "time",
@@ -160,7 +160,7 @@ static void add_password_step(json_t *rows, const json_t *setup)
 {
     Step step = {.step = "password",
                  .label = "Password",
-                 .value = wire_get_string(setup, "password", NULL),
+                 .value = node_setup_result(setup).password,
                  .state = STEP_TO_DO,
                  .help = "Enter sets root's password."};
 
@@ -182,43 +182,42 @@ static void add_key_steps(json_t *rows, const json_t *keys)
                                     .state = STEP_OPTIONAL,
                                     .help = "Enter lets a public key log in as root."});
 
-    JSON_EACH (key, keys) {
-        const char *comment = wire_get_string(key, "comment", "");
-        const char *print = wire_get_string(key, "print", "");
+    WIRE_EACH (root_key_item, key, keys) {
         json_t *row = add_step(
             rows,
             (Step){
                 .step = "key",
                 .label = "SSH key",
-                .value = *comment ? comment : print,
+                .value = *key.comment ? key.comment : key.print,
                 .state = STEP_DONE,
                 .help =
                     "This key may log in as root. Enter adds another, or removes this one."});
-        wire_set_string(row, "print", print);
+        wire_set_string(row, "print", key.print);
     }
 }
 
 static void add_ssh_password_step(json_t *rows, const json_t *setup)
 {
-    const json_t *allowed = json_object_get(setup, "ssh_password");
-    if (!allowed)
+    const NodeSetupResult machine = node_setup_result(setup);
+    if (!machine.given.ssh_password)
         return;
 
-    const bool has_keys = json_array_size(json_object_get(setup, "keys")) > 0;
+    const bool has_keys = json_array_size(machine.keys) > 0;
     Step step = {.step = "ssh",
                  .label = "SSH login",
                  .value = has_keys ? "by key only" : "none: add a key, or allow the password",
-                 .state = done_if(has_keys || json_is_true(allowed)),
+                 .state = done_if(has_keys || machine.ssh_password),
                  .help = "Enter sets whether root's password logs in over SSH."};
-    if (json_is_true(allowed))
+    if (machine.ssh_password)
         step.value = has_keys ? "by key or password" : "by password";
     (void)add_step(rows, step);
 }
 
 static void add_updates_step(json_t *rows, const ModelNode *node, const json_t *setup)
 {
+    const NodeSetupResult machine = node_setup_result(setup);
     /* Without package lists, apt finds no updates. */
-    const bool has_lists = wire_get_boolean(setup, "package_lists", TRUE);
+    const bool has_lists = WIRE_OR(machine, package_lists, true);
     const int count = node && has_lists ? node->updates : -1;
     g_autofree char *number = g_strdup_printf("%d to install", count);
     Step step = {.step = "updates",
@@ -249,10 +248,10 @@ static void add_bridge_step(json_t *rows, const Model *model, guint node)
 static void add_disks_step(json_t *rows, const json_t *reply)
 {
     guint used = 0, unused = 0, failing = 0;
-    JSON_EACH (disk, json_object_get(reply, "disks")) {
-        if (text_is_any(wire_get_string(disk, "health", NULL), "failing"))
+    WIRE_EACH (disk_item, disk, disk_list_result(reply).disks) {
+        if (g_str_equal(disk.health, "failing"))
             failing++;
-        else if (wire_get_boolean(disk, "unused", FALSE))
+        else if (disk.unused)
             unused++;
         else
             used++;
@@ -341,7 +340,7 @@ static void add_machine_steps(const ListPage *page, json_t *rows)
                     list_page_get_inventory_ref(page)->node);
     add_time_step(rows, setup);
     add_password_step(rows, setup);
-    add_key_steps(rows, json_object_get(setup, "keys"));
+    add_key_steps(rows, node_setup_result(setup).keys);
     add_ssh_password_step(rows, setup);
 }
 

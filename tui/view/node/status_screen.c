@@ -2,6 +2,7 @@
  *
  * Accepts only the scrolling keys and Enter, which exits so that the system's login prompt can
  * follow. Shows counts and states, never guest names or alarm texts: those require a login. */
+#include "backend/wire/params/results.h"
 #include "tui/app/page/page.h"
 #include "tui/cluster/cluster.h"
 #include "tui/model/units.h"
@@ -379,8 +380,8 @@ static void on_node_shown(const json_t *result, const GError *error, gpointer us
     if (error)
         return;
 
-    const int threads = (int)wire_get_integer(result, "cpus", 0);
-    const char *name = wire_get_string(result, "cpu_model", NULL);
+    const int threads = (int)node_item(result).cpus;
+    const char *name = node_show_result(result).cpu_model;
     g_autoptr(GString) text = g_string_new(name);
     if (threads > 0)
         text_append_item(text, ", ", "%d thread%s", threads, threads == 1 ? "" : "s");
@@ -403,12 +404,12 @@ static void on_setup_shown(const json_t *setup, const GError *error, gpointer us
 {
     StatusScreen *self = user;
     self->setup_call = NULL;
-    if (error || !json_object_get(setup, "ssh_password"))
+    const NodeSetupResult machine = node_setup_result(setup);
+    if (error || !machine.given.ssh_password)
         return;
 
-    const gboolean by_password = wire_get_boolean(setup, "ssh_password", FALSE) &&
-                                 text_is_any(wire_get_string(setup, "password", NULL), "set");
-    const json_t *keys = json_object_get(setup, "keys");
+    const gboolean by_password = machine.ssh_password && text_is_any(machine.password, "set");
+    const json_t *keys = machine.keys;
     self->root_is_shut_out = !by_password && keys && json_array_size(keys) == 0;
 }
 

@@ -1,43 +1,47 @@
 /* A node's updates, whether it needs a reboot, and the progress of a rolling upgrade. */
 #include "tui/view/list_view.h"
 
+#include "backend/updates/packages.h"
+#include "backend/wire/params/results.h"
+
 enum { SOURCE_UPDATES, SOURCE_ROLLING };
 
 static void add_package_row_display_fields(const ListPage *page, json_t *row)
 {
-    if (wire_get_boolean(row, "security", FALSE))
+    const PackageChange change = package_change(row);
+    if (change.security)
         wire_set_nonempty_string(row, LIST_ROLE, "warning");
-    if (!wire_get_string(row, "new", NULL))
+    if (!change.new)
         wire_set_string(row, "new", "(is removed)");
 }
 
 static void show_rolling_upgrade_status(const json_t *run, Page *out)
 {
-    const char *state = wire_get_string(run, "state", "");
-    const char *reason = wire_get_string(run, "error", wire_get_string(run, "overdue", NULL));
+    const ClusterUpgradeStatusResult status = cluster_upgrade_status_result(run);
+    const char *state = status.state;
+    const char *reason = WIRE_OR(status, error, status.overdue);
     if (!text_is_any(state, "running", "stopped"))
         return;
 
     page_add_styled_field(out, reason ? ROLE_ERROR : ROLE_WARNING, "Rolling upgrade", state);
-    JSON_EACH (node, json_object_get(run, "nodes"))
-        page_add_label_and_value(out, wire_get_string(node, "node", "?"),
-                                 wire_get_string(node, "text", NULL));
+    WIRE_EACH (upgrade_node_item, node, status.nodes)
+        page_add_label_and_value(out, WIRE_OR(node, node, "?"), WIRE_OR(node, text, NULL));
     if (reason)
         page_add_styled_field(out, ROLE_ERROR, "Why", reason);
 }
 
 static void show_package_update_summary(const ListPage *page, const json_t *answer, Page *out)
 {
-    size_t held = json_array_size(json_object_get(answer, "held"));
+    const NodeUpdatesResult updates = node_updates_result(answer);
+    size_t held = updates.held.count;
     if (answer)
-        page_add_field_printf(out, "Updates", "%d, %d for security",
-                              (int)wire_get_integer(answer, "count", 0),
-                              (int)wire_get_integer(answer, "security", 0));
-    JSON_EACH (reason, json_object_get(answer, "reboot_reasons"))
-        page_add_styled_field(out, ROLE_WARNING, "Reboot needed", json_string_value(reason));
+        page_add_field_printf(out, "Updates", "%d, %d for security", (int)updates.count,
+                              (int)updates.security);
+    STRINGS_EACH (reason, updates.reboot_reasons)
+        page_add_styled_field(out, ROLE_WARNING, "Reboot needed", reason);
     if (held)
         page_add_field_printf(out, "Held back", "%zu", held);
-    if (wire_get_boolean(answer, "interrupted", FALSE))
+    if (updates.interrupted)
         page_add_styled_field(out, ROLE_ERROR, "dpkg", "was interrupted: upgrade with Repair");
 
     show_rolling_upgrade_status(list_page_get_query_reply(page, SOURCE_ROLLING), out);

@@ -1,6 +1,7 @@
 /* Images to create guests from: those on the storages first, then the catalogue. */
 #include "tui/view/storage/storage.h"
 
+#include "backend/wire/params/results.h"
 #include "tui/model/task_text.h"
 
 #include <math.h>
@@ -28,35 +29,32 @@ static const struct Kind *find_image_kind(const char *file, const char *content)
 
 bool volume_is_image(const json_t *volume)
 {
-    return !json_object_get(volume, "owner") &&
-           find_image_kind(wire_get_string(volume, "name", ""), NULL);
+    const VolumeItem item = volume_item(volume);
+    return !item.owner && find_image_kind(item.name, NULL);
 }
 
 static void stored_images_to_rows(const ListPage *page, const json_t *answer, json_t *rows)
 {
-    JSON_EACH (volume, json_object_get(answer, "volumes")) {
-        if (!volume_is_image(volume))
+    WIRE_EACH (volume_item, volume, volume_list_result(answer).volumes) {
+        if (!volume_is_image(volume.json))
             continue;
 
-        const struct Kind *kind = find_image_kind(wire_get_string(volume, "name", ""), NULL);
-        json_t *row = list_add_row(rows, volume);
+        const struct Kind *kind = find_image_kind(volume.name, NULL);
+        json_t *row = list_add_row(rows, volume.json);
         volume_row_add_display_fields(page, row);
         wire_set_string(row, "for", kind->words);
-        wire_set_string(row, "state",
-                        wire_get_boolean(volume, "damaged", FALSE) ? "damaged" : "stored");
+        wire_set_string(row, "state", volume.damaged ? "damaged" : "stored");
     }
 }
 
 static void image_catalogue_to_rows(const ListPage *page, const json_t *answer, json_t *rows)
 {
-    JSON_EACH (image, json_object_get(answer, "images")) {
-        const struct Kind *kind = find_image_kind(NULL, wire_get_string(image, "content", ""));
-        json_t *name = json_object_get(image, "name");
-        json_array_append_new(rows,
-                              json_pack("{s:O?,s:s?,s:s,s:O?,s:O?,s:b}", "file", name, "for",
-                                        kind ? kind->words : NULL, "state", "catalogue",
-                                        "about", json_object_get(image, "about"), "url",
-                                        json_object_get(image, "url"), "listed", TRUE));
+    WIRE_EACH (image_item, image, image_list_result(answer).images) {
+        const struct Kind *kind = find_image_kind(NULL, WIRE_OR(image, content, ""));
+        json_array_append_new(rows, json_pack("{s:s?,s:s?,s:s,s:s?,s:s?,s:b}", "file",
+                                              image.name, "for", kind ? kind->words : NULL,
+                                              "state", "catalogue", "about", image.about, "url",
+                                              image.url, "listed", TRUE));
     }
 }
 

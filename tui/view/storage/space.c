@@ -140,9 +140,10 @@ static const ModelStorage *find_storage_of_row(const ListPage *page, const json_
 {
     if (!row)
         return NULL;
-    return (const ModelStorage *)model_find_object(
-        list_page_get_inventory_model(page), list_page_get_node_for_row(page, row),
-        OBJECT_STORAGE, wire_get_string(row, "id", ""));
+    const StorageItem storage = storage_item(row);
+    return (const ModelStorage *)model_find_object(list_page_get_inventory_model(page),
+                                                   list_page_get_node_for_row(page, row),
+                                                   OBJECT_STORAGE, WIRE_OR(storage, id, ""));
 }
 
 void storage_space_draw_panels(const ListPage *page, const json_t *row, Screen *screen, Box box)
@@ -198,8 +199,8 @@ static bool may_miss_growth(const ListPage *page)
     bool has_directory = false;
     double unexplained = 0;
     JSON_EACH (row, list_page_get_unfiltered_rows(page)) {
-        has_directory |= g_str_equal(wire_get_string(row, "format", ""), "tree") &&
-                         !json_object_get(row, "size");
+        const VolumeItem volume = volume_item(row);
+        has_directory |= g_str_equal(volume.format, "tree") && !volume.given.size;
         if (g_str_equal(wire_get_string(row, "kind", ""), "other"))
             unexplained = wire_get_number(row, "share", 0);
     }

@@ -1,6 +1,7 @@
 /* The storages of all nodes. */
 #include "tui/view/storage/storage.h"
 
+#include "backend/wire/params/results.h"
 #include "tui/view/overview.h"
 #include "tui/view/storage/space.h"
 #include "tui/view/views.h"
@@ -18,10 +19,11 @@ void storage_row_set_node_if_unshared(const ListPage *page, json_t *row, const c
 
 static void open_volumes(ListPage *page, const json_t *row)
 {
+    const StorageItem storage = storage_item(row);
     Console *console = list_page_get_console(page);
-    const char *node = wire_get_string(row, "node", ""); /* a name, or a count: "3 nodes" */
+    const char *node = WIRE_OR(storage, node, ""); /* a name, or a count: "3 nodes" */
     g_autofree char *filter = g_strconcat(
-        wire_get_string(row, "id", ""), ":",
+        WIRE_OR(storage, id, ""), ":",
         model_node_by_name(console_inventory(console), node) ? " " : NULL, node, NULL);
     console_open_view(console, &view_volumes, NULL);
     list_page_set_filter(console_current_view(console)->self, filter);

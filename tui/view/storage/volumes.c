@@ -1,44 +1,48 @@
 /* The volumes on the storages, and the guests that use them. */
 #include "tui/view/storage/storage.h"
 
+#include "backend/wire/params/results.h"
+
 #include <string.h>
 
 void volume_row_add_display_fields(const ListPage *page, json_t *row)
 {
-    const char *id = wire_get_string(row, "volume", "");
+    const VolumeItem volume = volume_item(row);
+    const char *id = volume.volume;
     g_autofree char *storage = g_strndup(id, strcspn(id, ":"));
-    g_autofree char *file = g_path_get_basename(wire_get_string(row, "name", ""));
+    g_autofree char *file = g_path_get_basename(volume.name);
     storage_row_set_node_if_unshared(page, row, storage);
     wire_set_string(row, "storage", storage);
     wire_set_string(row, "file", file);
 
     /* A container's directory has no size, and its allocation is measured later. */
-    if (wire_get_integer(row, "size", 0) > 0)
+    if (volume.size > 0)
         return;
 
     json_object_del(row, "size");
-    if (wire_get_integer(row, "allocation", 0) == 0)
+    if (volume.allocation == 0)
         json_object_del(row, "allocation");
 }
 
 char *volume_describe_deletion(const ListPage *page, const json_t *row)
 {
+    const VolumeItem volume = volume_item(row);
     g_autofree char *size = page_format_bytes(row, "allocation");
-    return g_strdup_printf("%s takes %s on %s.", wire_get_string(row, "volume", ""),
-                           size ? size : "space", wire_get_string(row, "node", ""));
+    return g_strdup_printf("%s takes %s on %s.", volume.volume, size ? size : "space",
+                           WIRE_OR(volume, node, ""));
 }
 
 static const char *volume_state_text(const json_t *volume)
 {
     const json_t *users = json_object_get(volume, "users");
-    if (wire_get_boolean(volume, "damaged", FALSE))
+    if (volume_item(volume).damaged)
         return "damaged";
     return json_is_null(users) ? "unused" : users ? "in use" : NULL;
 }
 
 static void add_volume_display_fields(const ListPage *page, json_t *row)
 {
-    const char *owner = wire_get_string(row, "owner", NULL);
+    const char *owner = volume_item(row).owner;
     const ModelGuest *guest = list_page_find_guest(page, row, "owner");
     volume_row_add_display_fields(page, row);
     wire_set_string(row, "guest", guest ? guest->name : owner);
@@ -60,13 +64,14 @@ static const ListColumn columns[] = {{"volume", "Volume"},
 /* Opens the Settings tab of the guest that owns the volume; its disks are changed there. */
 static void open_owning_guest_settings(ListPage *page, const json_t *row)
 {
+    const VolumeItem volume = volume_item(row);
     Console *console = list_page_get_console(page);
     const ModelGuest *guest = list_page_find_guest(page, row, "owner");
     if (guest)
         console_open_tab(console, &guest->base, "Settings");
     else
         console_notify(console, ROLE_TEXT, "The volume is needed by %s",
-                       wire_get_string(row, "users", ""));
+                       WIRE_OR(volume, users, ""));
 }
 
 static const ListAction actions_of_volumes[] = {

@@ -4,6 +4,7 @@
 #include "tui/view/list_view.h"
 
 #include "backend/wire/event_codes.h"
+#include "backend/wire/params/results.h"
 #include "backend/wire/task.h"
 #include "backend/wire/task_text.h"
 #include "tui/model/audit.h"
@@ -32,18 +33,18 @@ static const char *get_node_name(const Timeline *self, guint index)
 /* Whether the row is about the page's node or storage. The cluster's page has all rows. */
 static bool is_in_scope(const Timeline *self, const json_t *row)
 {
+    const EventItem event = event_item(row);
     const InventoryRef *subject = list_page_get_inventory_ref(self->page);
-    const char *object = wire_get_string(row, "object", "");
+    const char *object = WIRE_OR(event, object, "");
     if (!*subject->id)
         return true;
     if (subject->kind == OBJECT_STORAGE && g_str_equal(object, subject->id))
         return true;
     if (subject->kind == OBJECT_STORAGE)
-        return match_words(subject->id, wire_get_string(row, "text", "")) >= MATCH_WORDS;
+        return match_words(subject->id, WIRE_OR(event, text, "")) >= MATCH_WORDS;
 
     const char *node = get_node_name(self, subject->node);
-    return g_strcmp0(wire_get_string(row, "node", ""), node) == 0 ||
-           g_strcmp0(object, node) == 0;
+    return g_strcmp0(WIRE_OR(event, node, ""), node) == 0 || g_strcmp0(object, node) == 0;
 }
 
 /* The column has the first word only: "schedule nightly-production" would crowd out the text.
@@ -61,7 +62,8 @@ static void set_user(json_t *row, const char *who)
 /* Steals row. */
 static void add_row(const Timeline *self, guint node, json_t *row)
 {
-    const char *object = wire_get_string(row, "object", "");
+    const EventItem event = event_item(row);
+    const char *object = WIRE_OR(event, object, "");
     if (model_find_object(self->model, node, OBJECT_GUEST, object))
         wire_set_string(row, "guest", object);
     wire_set_integer(row, "teller", node);
@@ -128,10 +130,10 @@ static char *describe_result(const char *result, const ModelTask *task)
 
 static void add_call(const Timeline *self, guint node, json_t *entry)
 {
-    const char *result = wire_get_string(entry, "result", "");
+    const AuditItem call = audit_item(entry);
+    const char *result = WIRE_OR(call, result, "");
     const ModelObject *task = model_find_object(self->model, node, OBJECT_TASK, result);
-    const ModelGuest *guest =
-        model_find_guest_near(self->model, node, wire_get_string(entry, "object", NULL));
+    const ModelGuest *guest = model_find_guest_near(self->model, node, call.object);
     json_t *row = json_copy(entry);
     if (guest)
         wire_set_string(row, "name", guest->name);
@@ -142,22 +144,23 @@ static void add_call(const Timeline *self, guint node, json_t *entry)
     wire_set_string(row, "text", text);
     wire_set_string(row, "severity", outcome && !task ? "warning" : "info");
     wire_set_nonempty_string(row, "task", task ? task->id : NULL);
-    set_user(row, wire_get_string(entry, "token", wire_get_string(entry, "who", NULL)));
+    set_user(row, WIRE_OR(call, token, call.who));
     add_row(self, node, row);
 }
 
 /* A task's event tells how it ended, and the audit entry adds how it was asked for. */
 static void add_audit_entry(const Timeline *self, guint node, json_t *entry)
 {
-    json_t *row = json_object_get(self->of_task, wire_get_string(entry, "result", ""));
+    const AuditItem call = audit_item(entry);
+    json_t *row = json_object_get(self->of_task, WIRE_OR(call, result, ""));
     if (!row) {
         add_call(self, node, entry);
         return;
     }
 
-    json_object_set(row, "method", json_object_get(entry, "method"));
-    json_object_set(row, "params", json_object_get(entry, "params"));
-    set_user(row, wire_get_string(entry, "token", NULL));
+    wire_set_nonempty_string(row, "method", call.method);
+    json_object_set_new(row, "params", json_deep_copy(call.params));
+    set_user(row, call.token);
 }
 
 static void add_audit_logs(const Timeline *self)
@@ -167,14 +170,14 @@ static void add_audit_logs(const Timeline *self)
         const json_t *reply =
             list_page_get_reply_from_node(self->page, AUDITED, node->base.node);
         if (node->connection == MODEL_CONNECTION_UP)
-            json_object_set(logs, node->name, json_object_get(reply, "entries"));
+            json_object_set_new(logs, node->name,
+                                json_deep_copy(audit_list_result(reply).entries));
     }
 
     g_autoptr(json_t) entries = audit_logs_merge(logs, G_MAXSIZE);
-    JSON_EACH (entry, entries) {
-        const ModelNode *node =
-            model_node_by_name(self->model, wire_get_string(entry, "node", ""));
-        add_audit_entry(self, node ? node->base.node : 0, entry);
+    WIRE_EACH (audit_item, entry, entries) {
+        const ModelNode *node = model_node_by_name(self->model, WIRE_OR(entry, node, ""));
+        add_audit_entry(self, node ? node->base.node : 0, entry.json);
     }
 }
 
@@ -196,11 +199,12 @@ static void timeline_to_rows(const ListPage *page, const json_t *nothing, json_t
 /* Lists the parameters under their form labels. */
 static void show_audited_call_parameters(const ListPage *page, const json_t *row, Page *out)
 {
-    const WireMethod *method = wire_method_find(wire_get_string(row, "method", ""));
-    g_autoptr(json_t) params = json_loads(wire_get_string(row, "params", "{}"), 0, NULL);
-    const json_t *given = json_is_object(json_object_get(row, "params"))
-                              ? json_object_get(row, "params")
-                              : params;
+    const AuditItem call = audit_item(row);
+    const WireMethod *method = wire_method_find(WIRE_OR(call, method, ""));
+    /* An entry may have its parameters as JSON text. */
+    const char *encoded = json_string_value(call.params);
+    g_autoptr(json_t) params = encoded ? json_loads(encoded, 0, NULL) : NULL;
+    const json_t *given = encoded ? params : call.params;
 
     for (const WireParameter *one = method ? method->parameters : NULL; one && one->name;
          one++) {

@@ -2,6 +2,7 @@
 #include "tui/app/console_private.h"
 
 #include "backend/wire/message.h"
+#include "backend/wire/params/results.h"
 #include "tui/model/task_text.h"
 #include "tui/model/units.h"
 #include "tui/widget/cell.h"
@@ -33,12 +34,12 @@ static void on_log(const json_t *result, const GError *error, gpointer user)
     if (error)
         return;
 
-    const json_t *text = json_object_get(result, "text");
+    const TaskLogResult piece = task_log_result(result);
     gint64 before = view->offset;
-    if (json_is_string(text))
-        pager_append(view->pager, json_string_value(text), json_string_length(text));
-    view->offset = MAX(wire_get_integer(result, "offset", before), before);
-    view->ended = wire_get_boolean(result, "end", FALSE);
+    if (piece.given.text)
+        pager_append(view->pager, piece.text, strlen(piece.text));
+    view->offset = MAX(WIRE_OR(piece, offset, before), before);
+    view->ended = piece.end;
 
     /* More than one chunk may be waiting. */
     if (!view->ended && view->offset > before)
