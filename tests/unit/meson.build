@@ -119,6 +119,7 @@ if build_console
     ['tui/tui_forms', [view, test_terminal]],
     ['tui/tunnel', [connection]],
     ['tui/tui_claims', [model]],
+    ['tui/tui_firewall', [model]],
     ['tui/tui_loss', [view, test_terminal]],
     ['tui/tui_issues', [view]],
     ['tui/tui_list', [view]],
