@@ -2,9 +2,9 @@
 
 #include "backend/base/error.h"
 #include "backend/base/error_reason.h"
+#include "backend/wire/delta.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/results.h"
-#include "tui/model/delta.h"
 
 #include <string.h>
 

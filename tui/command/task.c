@@ -2,6 +2,7 @@
 #include "backend/wire/params/task.h"
 #include "backend/base/error_reason.h"
 #include "backend/base/text.h"
+#include "backend/wire/delta.h"
 #include "backend/wire/params/backup.h"
 #include "backend/wire/params/guest.h"
 #include "backend/wire/params/results.h"
@@ -19,7 +20,6 @@
 #include "tui/command/output.h"
 #include "tui/command/plan.h"
 #include "tui/command/warning.h"
-#include "tui/model/delta.h"
 #include "tui/prompt/ask.h"
 #include "tui/screen/text.h"
 

@@ -1,6 +1,6 @@
 /* Applies the updates from the nodes' watches. */
+#include "backend/wire/delta.h"
 #include "backend/wire/message.h"
-#include "tui/model/delta.h"
 #include "tui/model/duplicates.h"
 #include "tui/model/model_private.h"
 

@@ -1,4 +1,4 @@
-/* model/delta - the notification watch.delta, as agent/core/inventory.h describes it. */
+/* wire/delta - the notification watch.delta, as agent/core/inventory.h describes it. */
 #pragma once
 
 #include "backend/wire/struct.h"
