@@ -46,11 +46,6 @@ void filter_free(Filter *filter)
     g_free(filter);
 }
 
-bool filter_is_empty(const Filter *filter)
-{
-    return filter->terms->len == 0;
-}
-
 guint64 filter_used_fields_mask(const Filter *filter)
 {
     return filter->fields;

@@ -28,4 +28,3 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(Filter, filter_free)
 bool filter_matches(const Filter *filter, const Model *model, const ModelObject *object);
 /* Returns a mask of the fields that the filter depends on. No others affect the result. */
 guint64 filter_used_fields_mask(const Filter *filter);
-bool filter_is_empty(const Filter *filter);

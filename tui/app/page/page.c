@@ -199,11 +199,6 @@ char *page_format_value(const json_t *object, const char *key)
     return cell_format_json(json_object_get(object, key));
 }
 
-char *page_format_array_as_list(const json_t *object, const char *key)
-{
-    return cell_format_json_list(json_object_get(object, key));
-}
-
 double page_json_number_or_nan(const json_t *object, const char *key)
 {
     const json_t *value = json_object_get(object, key);
@@ -214,12 +209,6 @@ char *page_format_bytes(const json_t *object, const char *key)
 {
     double bytes = page_json_number_or_nan(object, key);
     return bytes >= 0 ? g_strdup(UNITS_BYTES(bytes)) : NULL;
-}
-
-char *page_format_duration(const json_t *object, const char *key)
-{
-    double seconds = page_json_number_or_nan(object, key);
-    return seconds >= 0 ? g_strdup(UNITS_DURATION(seconds)) : NULL;
 }
 
 char *page_format_json_timestamp(const json_t *object, const char *key)

@@ -42,9 +42,6 @@ void page_load_into_pager(const Page *page, Pager *pager);
 /* Format members of JSON objects as text, to be g_freed; NULL if unknown. */
 char *page_format_value(const json_t *object,
                         const char *key); /* a string, a number, or yes/no */
-char *page_format_array_as_list(const json_t *object,
-                                const char *key); /* a list, comma-separated */
 char *page_format_bytes(const json_t *object, const char *key);
 char *page_format_json_timestamp(const json_t *object, const char *key);
-char *page_format_duration(const json_t *object, const char *key);
 double page_json_number_or_nan(const json_t *object, const char *key);
