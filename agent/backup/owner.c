@@ -49,7 +49,7 @@ static void add_owner(json_t *owners, const Agent *agent, const StoreDocument *d
                                .name = record.name,
                                .identity = record.identity,
                                .interim_identity =
-                                   guest_sighting(record.sighting).interim_identity,
+                                   guest_last_seen(record.sighting).interim_identity,
                                .former_ids = record.former_ids,
                                .native = record.native,
                                .uuid = guest_traits(traits).uuid,

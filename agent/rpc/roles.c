@@ -62,7 +62,7 @@ static char *read_role_scope(const Store *store, const StoreDocument *document, 
 static gboolean is_doubted_guest(const Store *store, const char *scope)
 {
     g_autoptr(json_t) guest = roles_read_guest_document(store, scope);
-    return guest_sighting(guest_record(guest).sighting).doubted;
+    return guest_last_seen(guest_record(guest).sighting).doubted;
 }
 
 json_t *roles_highest_per_scope(const Store *store, const Identity *identity,

@@ -17,11 +17,12 @@
     X(JSON, sighting)
 WIRE_STRUCT(GuestRecord, guest_record, GUEST_RECORD)
 
-/* What a node last saw of a container: see agent/guest/inventory/identity.h. traits:
- * GuestTraits. doubted: what is there now may be another guest. interim_identity: backups that
- * are made in doubt record it as the guest's identity, so that they never displace the earlier
- * ones. occupant: in doubt, the GuestTraits of what is there now. */
-#define GUEST_SIGHTING(X)                                                                      \
+/* The member "sighting": what a node last saw of a container
+ * (agent/guest/inventory/identity.h). traits: GuestTraits. doubted: what is there now may be
+ * another guest. interim_identity: backups that are made in doubt record it as the guest's
+ * identity, so that they never displace the earlier ones. occupant: in doubt, the GuestTraits
+ * of what is there now. */
+#define GUEST_LAST_SEEN(X)                                                                     \
     X(TEXT, node)                                                                              \
     X(JSON, traits) X(BOOLEAN, doubted) X(STRING, interim_identity) X(JSON, occupant)
-WIRE_STRUCT(GuestSighting, guest_sighting, GUEST_SIGHTING)
+WIRE_STRUCT(GuestLastSeen, guest_last_seen, GUEST_LAST_SEEN)

@@ -80,12 +80,12 @@ static void check_place_at_rest(const Node *node, int place)
     if (place >= PATHS && has_twin(node, place) && !node_get_claim(node, place)->twin)
         world_fail(node, place, "is on two nodes, unnoticed");
 
-    const json_t *sighting = world->records[number].claim->entry.sighting;
+    const json_t *last_seen = world->records[number].claim->entry.last_seen;
     HASH_EACH (const LedgerRecord, record, node->ledger->local) {
         if (record->entry.number == number)
             continue;
         if (g_str_equal(record->entry.native, world_natives[place]) ||
-            json_equal(record->entry.sighting, sighting))
+            json_equal(record->entry.last_seen, last_seen))
             world_fail(node, place, TWICE);
     }
 }

@@ -162,7 +162,7 @@ static void begin_creation(Node *node, int place)
 
     set_task(node, (Task){.type = TASK_CREATE, .place = place});
     guest_ledger_set_claim(node->ledger, &(GuestClaim){.entry = world_make_entry(0, place),
-                                                       .standing = CLAIM_CREATING});
+                                                       .phase = CLAIM_CREATING});
     node_reconcile(node);
 }
 
@@ -292,7 +292,7 @@ static gboolean tell_ledger(Node *node)
     const Task *task = &node->task;
     const GuestClaim *claim = guest_ledger_get_claim(node->ledger, task->number);
     const gboolean is_reused = node->world->records[task->number].tag != task->guest;
-    if (!claim || (is_reused && claim->standing != CLAIM_ARRIVING))
+    if (!claim || (is_reused && claim->phase != CLAIM_ARRIVING))
         return FALSE;
 
     const gboolean is_here = node->machines[task->place].guest != 0;

@@ -46,7 +46,7 @@ GuestEntry world_make_entry(int number, int place)
 
 gboolean claim_is_doubted(const GuestClaim *claim)
 {
-    return json_is_true(json_object_get(claim->entry.sighting, "doubted"));
+    return json_is_true(json_object_get(claim->entry.last_seen, "doubted"));
 }
 
 /* ---- the questions ---- */
@@ -133,8 +133,8 @@ static void carry_out(Node *node, const ReconcileAction *action)
                                         "unlist",   "renumber",   "list",   "add",
                                         "replaced", "late state", "survey"};
     if (action->claim)
-        world_trace(node, "    %s %d %s, standing %d%s", verbs[action->verb], action->number,
-                    action->claim->entry.native, action->claim->standing,
+        world_trace(node, "    %s %d %s, phase %d%s", verbs[action->verb], action->number,
+                    action->claim->entry.native, action->claim->phase,
                     claim_is_doubted(action->claim) ? ", in doubt" : "");
     else
         world_trace(node, "    %s %d %s", verbs[action->verb], action->number,
@@ -294,7 +294,7 @@ static void commit(const Node *node, Transaction *transaction)
     stored->node = node->index;
     stored->claim = transaction->claim;
     stored->revision = world->log->len + 1;
-    if (guest_claim_is_doomed(transaction->claim))
+    if (guest_claim_is_pending_delete(transaction->claim))
         *stored = (Stored){.number = number};
 
     g_array_append_val(world->log, *stored);

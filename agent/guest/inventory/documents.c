@@ -42,9 +42,9 @@ static void read_record(GuestDocuments *documents, int number, gboolean is_own)
     if (stored.native && guest_kind_from_name(stored.kind, &record.entry.kind))
         record.is_local = is_own || guest_document_is_local(documents, object);
 
-    /* Of another node's sighting, only a doubt matters here. */
-    if (record.is_local || guest_sighting(stored.sighting).interim_identity)
-        record.entry.sighting = json_object_get(object, "sighting");
+    /* Of what another node last saw, only a doubt matters here. */
+    if (record.is_local || guest_last_seen(stored.sighting).interim_identity)
+        record.entry.last_seen = json_object_get(object, "sighting");
     guest_ledger_set_record(documents->ledger, number, &record);
 }
 
@@ -154,7 +154,7 @@ void guest_documents_claim_number(GuestDocuments *documents, GuestKind kind, int
 
     const GuestClaim claim = {
         .entry = {.number = number, .kind = kind, .native = native, .name = name, .state = ""},
-        .standing = CLAIM_CREATING};
+        .phase = CLAIM_CREATING};
     guest_ledger_set_claim(guest_documents_open_ledger(documents), &claim);
 
     Creation *creation = g_new(Creation, 1);
@@ -217,7 +217,7 @@ static void commit_claim(GuestDocuments *documents, const GuestClaim *claim)
 {
     Commit *commit = g_new(Commit, 1);
     *commit = (Commit){.documents = documents, .number = claim->entry.number};
-    if (guest_claim_is_doomed(claim)) {
+    if (guest_claim_is_pending_delete(claim)) {
         store_commit(documents->store, guest_documents_build_deletion(documents, claim),
                      on_committed, commit);
         return;
@@ -289,7 +289,7 @@ static void on_backup_key_carried_over(guint64 revision, const GError *error, gp
 static gboolean are_all_guests_stored(const GuestLedger *ledger)
 {
     HASH_EACH (const GuestClaim, claim, ledger->claims)
-        if (claim->standing == CLAIM_OWNED && !guest_ledger_is_stored(ledger, claim))
+        if (claim->phase == CLAIM_OWNED && !guest_ledger_is_stored(ledger, claim))
             return FALSE;
 
     HASH_EACH (const LedgerReport, report, ledger->reports)

@@ -35,15 +35,15 @@ static json_t *format_record(const GuestDocuments *documents, const GuestClaim *
         json_pack("{s:s,s:o,s:o,s:s,s:s,s:s,s:O*}", "kind", guest_kind_name(guest->kind),
                   "native", wire_json_string_new(guest->native), "name",
                   wire_json_string_new(guest->name), "node", documents->node, "state",
-                  guest->state, "identity", guest->identity, "sighting", guest->sighting);
+                  guest->state, "identity", guest->identity, "sighting", guest->last_seen);
     wire_set_nonempty_string(content, "next_native", guest->next_native);
 
     if (!before) {
         json_object_set_new(content, "created",
                             json_real((double)g_get_real_time() / G_USEC_PER_SEC));
-        if (claim->standing == CLAIM_OWNED)
+        if (claim->phase == CLAIM_OWNED)
             guest_keep_prejoin_identity(documents, guest, content);
-    } else if (claim->standing == CLAIM_TAKING && !before->is_local) {
+    } else if (claim->phase == CLAIM_TAKING && !before->is_local) {
         /* The previous node tells a takeover from a collision of numbers by this. */
         wire_set_string(content, "from", before->node);
     }

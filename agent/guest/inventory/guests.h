@@ -120,7 +120,7 @@ void guest_table_flush_to_store(GuestTable *table);
 /* Forgets the guests of other nodes, after this node has left its cluster. */
 void guest_table_prune(GuestTable *table);
 /* Call when a guest is about to migrate here, has arrived, or has left or failed to arrive: see
- * ClaimStanding. */
+ * ClaimPhase. */
 void guest_table_expect_incoming_guest(GuestTable *table, GuestKind kind, int number,
                                        const char *native, const char *name);
 void guest_table_claim_for_this_node(GuestTable *table, const char *id);

@@ -138,7 +138,7 @@ void guest_table_remove_orphan(GuestTable *table, const char *id)
 {
     const GuestClaim *claim =
         guest_ledger_get_claim(table->documents->ledger, guest_number_in_id(id));
-    if (claim && claim->standing == CLAIM_OWNED && !claim->is_present)
+    if (claim && claim->phase == CLAIM_OWNED && !claim->is_present)
         guest_table_remove_records(table, id);
     else
         guest_documents_remove_for_orphan(table->documents, guest_number_in_id(id));

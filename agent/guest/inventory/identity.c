@@ -19,14 +19,14 @@ static const GuestClaim *find_claim(const GuestTable *table, const char *native)
 }
 
 /* A local guest's is current even without a writable store. */
-static GuestSighting get_sighting(const GuestTable *table, int number)
+static GuestLastSeen get_last_seen(const GuestTable *table, int number)
 {
     const GuestClaim *claim = guest_ledger_get_claim(table->documents->ledger, number);
-    if (claim && claim->entry.sighting)
-        return guest_sighting(claim->entry.sighting);
+    if (claim && claim->entry.last_seen)
+        return guest_last_seen(claim->entry.last_seen);
 
     const LedgerRecord *record = guest_ledger_get_record(table->documents->ledger, number);
-    return guest_sighting(record ? record->entry.sighting : NULL);
+    return guest_last_seen(record ? record->entry.last_seen : NULL);
 }
 
 json_t *guest_identity_list_doubted(const GuestTable *table)
@@ -34,7 +34,7 @@ json_t *guest_identity_list_doubted(const GuestTable *table)
     json_t *ids = json_array();
     g_autoptr(GArray) numbers = guest_documents_list_numbers(table->documents);
     ARRAY_EACH (const int, number, numbers) {
-        if (get_sighting(table, *number).doubted)
+        if (get_last_seen(table, *number).doubted)
             wire_array_add_printf(ids, "%s/%d", guest_kind_name(GUEST_KIND_CT), *number);
     }
     return ids;
@@ -53,9 +53,9 @@ gboolean guest_identity_has_alarm(const json_t *answer, const char *id)
 
 char *guest_identity_dup_for_backup(const GuestTable *table, int number)
 {
-    const GuestSighting sighting = get_sighting(table, number);
-    if (sighting.doubted)
-        return g_strdup(sighting.interim_identity);
+    const GuestLastSeen last_seen = get_last_seen(table, number);
+    if (last_seen.doubted)
+        return g_strdup(last_seen.interim_identity);
 
     g_autoptr(json_t) record = guest_documents_read_by_number(table->documents, number);
     return g_strdup(guest_record(record).identity);
@@ -111,7 +111,7 @@ static void raise_doubt_alarm(const GuestTable *table, const Guest *guest)
 void guest_identity_update_alarm(const GuestTable *table, const Guest *guest)
 {
     const GuestClaim *claim = find_claim(table, guest->summary->native);
-    if (claim && guest_sighting(claim->entry.sighting).doubted)
+    if (claim && guest_last_seen(claim->entry.last_seen).doubted)
         raise_doubt_alarm(table, guest);
     else
         guest_identity_clear_alarm(table, guest);
@@ -129,7 +129,7 @@ static const Guest *find_doubted_guest(Request *request, GError **error)
 
     text_replace_with_copy(&request->object, guest->id);
     const GuestClaim *claim = find_claim(table, guest->summary->native);
-    if (!claim || !guest_sighting(claim->entry.sighting).doubted)
+    if (!claim || !guest_last_seen(claim->entry.last_seen).doubted)
         return wire_fail_null(error, WIRE_ERROR_STATE,
                               "there is no doubt which guest %s %s is: nothing was changed",
                               guest->id, guest->summary->name);

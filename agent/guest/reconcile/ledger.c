@@ -18,7 +18,7 @@ static GuestEntry copy_entry(GuestEntry entry)
     entry.state = g_strdup(entry.state);
     entry.identity = g_strdup(entry.identity);
     entry.next_native = g_strdup(entry.next_native);
-    json_incref(entry.sighting);
+    json_incref(entry.last_seen);
     return entry;
 }
 
@@ -29,7 +29,7 @@ static void clear_entry(const GuestEntry *entry)
     free_text(entry->state);
     free_text(entry->identity);
     free_text(entry->next_native);
-    json_decref(entry->sighting);
+    json_decref(entry->last_seen);
 }
 
 static gboolean is_same_json(const json_t *one, const json_t *other)
@@ -46,7 +46,7 @@ gboolean guest_entry_equal(const GuestEntry *one, const GuestEntry *other)
 
     return g_str_equal(one->state, other->state) &&
            g_strcmp0(one->next_native, other->next_native) == 0 &&
-           is_same_json(one->sighting, other->sighting);
+           is_same_json(one->last_seen, other->last_seen);
 }
 
 gboolean guest_kind_is_known_by_path(GuestKind kind)
@@ -73,9 +73,9 @@ void guest_claim_free(gpointer data)
     g_free(claim);
 }
 
-gboolean guest_claim_is_doomed(const GuestClaim *claim)
+gboolean guest_claim_is_pending_delete(const GuestClaim *claim)
 {
-    return claim->standing == CLAIM_REPLACED || claim->standing == CLAIM_DELETED;
+    return claim->phase == CLAIM_REPLACED || claim->phase == CLAIM_DELETED;
 }
 
 gboolean guest_claim_is_tentative(const GuestClaim *claim)
@@ -139,15 +139,15 @@ const LedgerRecord *guest_ledger_get_record(const GuestLedger *ledger, int numbe
     return g_hash_table_lookup(ledger->records, GINT_TO_POINTER(number));
 }
 
-static gboolean is_in_force(const GuestClaim *claim)
+static gboolean is_active(const GuestClaim *claim)
 {
-    return claim->standing != CLAIM_DEPARTED && !guest_claim_is_doomed(claim);
+    return claim->phase != CLAIM_DEPARTED && !guest_claim_is_pending_delete(claim);
 }
 
 GuestClaim *guest_ledger_get_claim(const GuestLedger *ledger, int number)
 {
     GuestClaim *claim = g_hash_table_lookup(ledger->claims, GINT_TO_POINTER(number));
-    return claim && is_in_force(claim) ? claim : NULL;
+    return claim && is_active(claim) ? claim : NULL;
 }
 
 GuestClaim *guest_ledger_find_claim(const GuestLedger *ledger, const char *native)
@@ -157,7 +157,7 @@ GuestClaim *guest_ledger_find_claim(const GuestLedger *ledger, const char *nativ
         return guest_ledger_get_claim(ledger, report->number);
 
     HASH_EACH (GuestClaim, claim, ledger->claims)
-        if (is_in_force(claim) && g_str_equal(claim->entry.native, native))
+        if (is_active(claim) && g_str_equal(claim->entry.native, native))
             return claim;
     return NULL;
 }
@@ -172,7 +172,7 @@ gboolean guest_ledger_number_is_free(const GuestLedger *ledger, int number)
 
 gboolean guest_ledger_is_stored(const GuestLedger *ledger, const GuestClaim *claim)
 {
-    if (claim->standing != CLAIM_OWNED && claim->standing != CLAIM_CREATING)
+    if (claim->phase != CLAIM_OWNED && claim->phase != CLAIM_CREATING)
         return FALSE;
 
     const LedgerRecord *record = guest_ledger_get_record(ledger, claim->entry.number);
@@ -241,6 +241,7 @@ static void index_record(GuestLedger *ledger, LedgerRecord *record)
     g_ptr_array_add(others, record);
 }
 
+/* Whether a transaction of this process, finished or not, may have stored this entry. */
 static gboolean was_sent(const GuestLedger *ledger, const GuestEntry *entry)
 {
     const GPtrArray *sent = g_hash_table_lookup(ledger->sent, GINT_TO_POINTER(entry->number));
@@ -250,16 +251,17 @@ static gboolean was_sent(const GuestLedger *ledger, const GuestEntry *entry)
     return FALSE;
 }
 
-/* Noted at once, since the next record may give the guest to another node again. */
-static void note_echo(GuestLedger *ledger, const LedgerRecord *record)
+/* The store has returned a record that this process wrote. The claim is updated at once, not in
+ * the next pass, since a later record may give the guest to another node again. */
+static void confirm_claim(GuestLedger *ledger, const LedgerRecord *record)
 {
     GuestClaim *claim = guest_ledger_get_claim(ledger, record->entry.number);
     if (!claim || g_strcmp0(claim->entry.identity, record->entry.identity) != 0)
         return;
 
     claim->must_write = FALSE;
-    if (claim->standing == CLAIM_TAKING)
-        claim->standing = CLAIM_OWNED;
+    if (claim->phase == CLAIM_TAKING)
+        claim->phase = CLAIM_OWNED;
 }
 
 void guest_ledger_set_record(GuestLedger *ledger, int number, const LedgerRecord *record)
@@ -275,19 +277,19 @@ void guest_ledger_set_record(GuestLedger *ledger, int number, const LedgerRecord
     copy->entry = copy_entry(record->entry);
     copy->node = g_strdup(record->node);
     copy->from = g_strdup(record->from);
-    copy->is_echo = record->is_local && was_sent(ledger, &record->entry);
+    copy->is_own_write = record->is_local && was_sent(ledger, &record->entry);
     g_hash_table_insert(ledger->records, GINT_TO_POINTER(number), copy);
     index_record(ledger, copy);
 
-    if (copy->is_echo)
-        note_echo(ledger, copy);
+    if (copy->is_own_write)
+        confirm_claim(ledger, copy);
 }
 
 void guest_ledger_begin_transaction(GuestLedger *ledger, const GuestClaim *claim)
 {
     gpointer key = GINT_TO_POINTER(claim->entry.number);
     g_hash_table_add(ledger->writing, key);
-    if (guest_claim_is_doomed(claim) || was_sent(ledger, &claim->entry))
+    if (guest_claim_is_pending_delete(claim) || was_sent(ledger, &claim->entry))
         return;
 
     GPtrArray *sent = g_hash_table_lookup(ledger->sent, key);
@@ -330,9 +332,9 @@ void guest_ledger_drop_claim(GuestLedger *ledger, int number)
     g_hash_table_remove(ledger->sent, GINT_TO_POINTER(number));
 }
 
-static void set_standing(GuestLedger *ledger, GuestClaim *claim, ClaimStanding standing)
+static void set_phase(GuestLedger *ledger, GuestClaim *claim, ClaimPhase phase)
 {
-    claim->standing = standing;
+    claim->phase = phase;
     g_hash_table_remove(ledger->refused, GINT_TO_POINTER(claim->entry.number));
 }
 
@@ -346,7 +348,7 @@ gboolean guest_ledger_expect_arrival(GuestLedger *ledger, const GuestEntry *entr
     if (occupant && occupant->is_present)
         return FALSE;
 
-    GuestClaim claim = {.entry = *entry, .standing = CLAIM_ARRIVING};
+    GuestClaim claim = {.entry = *entry, .phase = CLAIM_ARRIVING};
     claim.entry.state = "";
     guest_ledger_set_claim(ledger, &claim);
     return TRUE;
@@ -355,10 +357,10 @@ gboolean guest_ledger_expect_arrival(GuestLedger *ledger, const GuestEntry *entr
 gboolean guest_ledger_take(GuestLedger *ledger, int number)
 {
     GuestClaim *claim = guest_ledger_get_claim(ledger, number);
-    if (!claim || claim->standing != CLAIM_ARRIVING)
+    if (!claim || claim->phase != CLAIM_ARRIVING)
         return FALSE;
 
-    set_standing(ledger, claim, CLAIM_TAKING);
+    set_phase(ledger, claim, CLAIM_TAKING);
     return TRUE;
 }
 
@@ -366,7 +368,7 @@ gboolean guest_ledger_release(GuestLedger *ledger, int number)
 {
     GuestClaim *claim = guest_ledger_get_claim(ledger, number);
     if (claim)
-        set_standing(ledger, claim, CLAIM_DEPARTED);
+        set_phase(ledger, claim, CLAIM_DEPARTED);
     return claim != NULL;
 }
 
@@ -394,7 +396,7 @@ gboolean guest_ledger_delete(GuestLedger *ledger, int number)
         report->is_dismissed = report->is_judged;
         report->is_judged = FALSE;
     }
-    set_standing(ledger, claim, CLAIM_DELETED);
+    set_phase(ledger, claim, CLAIM_DELETED);
     return TRUE;
 }
 
@@ -404,14 +406,14 @@ void guest_ledger_decide(GuestLedger *ledger, int number, gboolean is_same)
     LedgerReport *report = g_hash_table_lookup(ledger->reports, claim->entry.native);
     report->is_judged = FALSE;
     if (!is_same) {
-        set_standing(ledger, claim, CLAIM_REPLACED);
+        set_phase(ledger, claim, CLAIM_REPLACED);
         return;
     }
 
-    const char *interim_identity = guest_sighting(claim->entry.sighting).interim_identity;
+    const char *interim_identity = guest_last_seen(claim->entry.last_seen).interim_identity;
     GuestClaim next = *claim;
-    next.entry.sighting = guest_sighting_json(&(GuestSighting){
+    next.entry.last_seen = guest_last_seen_json(&(GuestLastSeen){
         .node = ledger->node, .traits = report->traits, .interim_identity = interim_identity});
     guest_ledger_set_claim(ledger, &next);
-    json_decref(next.entry.sighting);
+    json_decref(next.entry.last_seen);
 }

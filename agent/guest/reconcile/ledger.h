@@ -1,8 +1,12 @@
-/* reconcile/ledger - what a node knows of guests and their numbers, as plain data: the drivers'
- * reports, the store's records, and its own claims.
+/* reconcile/ledger - what a node knows of guests and their numbers, as plain data:
  *
- * These functions only take notes, and do no I/O. guest_reconcile() draws the conclusions. The
- * ledger copies what it is given; what it returns is borrowed until its next change. */
+ *   report   a guest that libvirt or LXC has here, by its native identifier (UUID or path)
+ *   record   the document guest/NUMBER in the cluster's store, of any node
+ *   claim    what this node holds to be true of a number, and wants its record to say
+ *
+ * guest_reconcile() matches reports with claims, and asks for a transaction wherever a claim
+ * differs from its record. The functions here only update the tables, and do no I/O. The ledger
+ * copies what it is given; what it returns is borrowed until its next change. */
 #pragma once
 
 #include "backend/wire/vocabulary.h"
@@ -17,7 +21,7 @@ typedef struct {
     const char *native, *name;
     const char *state;                  /* "" until the guest has been seen */
     const char *identity, *next_native; /* may be NULL */
-    json_t *sighting;                   /* GuestSighting, immutable; or NULL */
+    json_t *last_seen;                  /* GuestLastSeen, immutable; or NULL */
 } GuestEntry;
 
 /* A guest of any node, as this node's copy of the store has it. */
@@ -25,9 +29,9 @@ typedef struct {
     GuestEntry entry;
     const char *node, *from; /* "" if it has none */
     guint64 revision;
-    double created;    /* seconds since 1970, or 0 */
-    gboolean is_local; /* this node's, perhaps under an earlier name */
-    gboolean is_echo;  /* set by the ledger: this process wrote it */
+    double created;        /* seconds since 1970, or 0 */
+    gboolean is_local;     /* this node's, perhaps under an earlier name */
+    gboolean is_own_write; /* set by the ledger: this process wrote it */
 } LedgerRecord;
 
 /* A guest as its driver last reported it. */
@@ -53,14 +57,14 @@ typedef enum {
     CLAIM_DEPARTED, /* it is another node's now; a stale definition may still be here */
     CLAIM_REPLACED, /* another guest has its path, so its records are to be deleted */
     CLAIM_DELETED,  /* it was deleted on purpose, and its records are to follow */
-} ClaimStanding;
+} ClaimPhase;
 
 /* A number that this node uses. It is ahead of the record while the store is not writable. */
 typedef struct {
     GuestEntry entry;
-    ClaimStanding standing;
+    ClaimPhase phase;
     guint64 revision;      /* of its record when last compared; 0: it has none yet */
-    json_t *stored_traits; /* from the stored definition, if this node has no sighting */
+    json_t *stored_traits; /* from the stored definition, if never seen here */
     int replaced;          /* the number of the guest that had its path, or 0 */
     int twin;              /* the number of the same guest on another node, or 0 */
     gboolean is_present;   /* a report has its number */
@@ -94,7 +98,7 @@ gboolean guest_entry_equal(const GuestEntry *one, const GuestEntry *other);
 GuestClaim *guest_claim_copy(const GuestClaim *claim);
 void guest_claim_free(gpointer claim); /* accepts NULL */
 /* Whether its records are to be deleted. */
-gboolean guest_claim_is_doomed(const GuestClaim *claim);
+gboolean guest_claim_is_pending_delete(const GuestClaim *claim);
 /* Whether it went to a container with new files before the store had caught up. Until then it
  * is not written, since that container may turn out to have a record of its own. */
 gboolean guest_claim_is_tentative(const GuestClaim *claim);
@@ -102,7 +106,7 @@ gboolean guest_claim_is_tentative(const GuestClaim *claim);
 /* ---- reading; each returns NULL if there is none ---- */
 
 const LedgerRecord *guest_ledger_get_record(const GuestLedger *ledger, int number);
-/* These two leave out the claims of guests that have departed or are doomed. */
+/* These two leave out the claims of guests that have departed, or are pending deletion. */
 GuestClaim *guest_ledger_get_claim(const GuestLedger *ledger, int number);
 GuestClaim *guest_ledger_find_claim(const GuestLedger *ledger, const char *native);
 gboolean guest_ledger_number_is_free(const GuestLedger *ledger, int number);

@@ -36,14 +36,14 @@ typedef struct {
 
 static gboolean is_arrival(const GuestClaim *claim)
 {
-    return claim->standing == CLAIM_ARRIVING || claim->standing == CLAIM_TAKING;
+    return claim->phase == CLAIM_ARRIVING || claim->phase == CLAIM_TAKING;
 }
 
 /* Such a number yields to one that the store has for the guest. */
 static gboolean is_provisional(const GuestClaim *claim)
 {
-    return claim->standing == CLAIM_DEPARTED || guest_claim_is_tentative(claim) ||
-           (claim->standing == CLAIM_OWNED && !claim->revision);
+    return claim->phase == CLAIM_DEPARTED || guest_claim_is_tentative(claim) ||
+           (claim->phase == CLAIM_OWNED && !claim->revision);
 }
 
 static gboolean is_unchanged(const GuestClaim *claim, const LedgerReport *seen)
@@ -51,16 +51,16 @@ static gboolean is_unchanged(const GuestClaim *claim, const LedgerReport *seen)
     return claim->is_present && seen->is_judged && seen->number == claim->entry.number;
 }
 
-static GuestSighting recall_sighting(const Pass *pass, const GuestClaim *claim)
+static GuestLastSeen recall_last_seen(const Pass *pass, const GuestClaim *claim)
 {
     const char *node = pass->facts->ledger->node;
-    const GuestSighting sighting = guest_sighting(claim->entry.sighting);
-    if (sighting.doubted || g_str_equal(sighting.node, node))
-        return sighting;
+    const GuestLastSeen last_seen = guest_last_seen(claim->entry.last_seen);
+    if (last_seen.doubted || g_str_equal(last_seen.node, node))
+        return last_seen;
 
-    return (GuestSighting){.node = node,
+    return (GuestLastSeen){.node = node,
                            .traits = claim->stored_traits,
-                           .interim_identity = sighting.interim_identity};
+                           .interim_identity = last_seen.interim_identity};
 }
 
 /* A container that was made by hand is older than its record, unless it came from another
@@ -75,7 +75,7 @@ static gboolean is_younger_than_record(const GuestTraits *seen, const LedgerReco
     return record->created > 0 && (double)seen->born > record->created;
 }
 
-static GuestTraits recall_traits(const PassClaim *claim, const GuestSighting *last,
+static GuestTraits recall_traits(const PassClaim *claim, const GuestLastSeen *last,
                                  const GuestTraits *seen)
 {
     GuestTraits known = guest_traits(last->traits);
@@ -107,13 +107,13 @@ static GuestTraits merge_traits(const GuestTraits *known, GuestTraits seen)
     return seen;
 }
 
-static json_t *make_sighting(Pass *pass, const PassClaim *claim, json_t *traits,
-                             GuestMatch match)
+static json_t *make_last_seen(Pass *pass, const PassClaim *claim, json_t *traits,
+                              GuestMatch match)
 {
-    const GuestSighting last = recall_sighting(pass, &claim->claim);
+    const GuestLastSeen last = recall_last_seen(pass, &claim->claim);
     const GuestTraits seen = guest_traits(traits);
     GuestTraits known = recall_traits(claim, &last, &seen);
-    GuestSighting next = {.node = pass->facts->ledger->node,
+    GuestLastSeen next = {.node = pass->facts->ledger->node,
                           .interim_identity = last.interim_identity};
 
     if (match == GUEST_MATCH_SAME) {
@@ -126,7 +126,7 @@ static json_t *make_sighting(Pass *pass, const PassClaim *claim, json_t *traits,
     }
 
     next.traits = pass_keep(pass, guest_traits_json(&known));
-    return pass_keep(pass, guest_sighting_json(&next));
+    return pass_keep(pass, guest_last_seen_json(&next));
 }
 
 static gboolean stays_tentative(const Pass *pass, const PassClaim *claim,
@@ -148,7 +148,7 @@ void pass_bind(Pass *pass, PassClaim *claim, PassReport *report, GuestMatch matc
     report->is_rejudged = !is_unchanged(next, seen);
 
     if (seen->traits && report->is_rejudged) {
-        next->entry.sighting = make_sighting(pass, claim, seen->traits, match);
+        next->entry.last_seen = make_last_seen(pass, claim, seen->traits, match);
         next->was_absent = FALSE;
     }
 
@@ -190,7 +190,7 @@ static GuestMatch judge(const Matching *matching, const PassClaim *claim,
     if (!seen->root || reconcile_has_fault(RECONCILE_FAULT_PATH_ONLY))
         return GUEST_MATCH_SAME;
 
-    const GuestSighting last = recall_sighting(pass, &claim->claim);
+    const GuestLastSeen last = recall_last_seen(pass, &claim->claim);
     const GuestEvidence known = {.traits = recall_traits(claim, &last, seen),
                                  .was_absent = last.doubted || claim->claim.was_absent};
     if (!known.traits.root)
@@ -225,9 +225,9 @@ static GuestMatch judge(const Matching *matching, const PassClaim *claim,
 
 static gboolean awaits_guest(const Pass *pass, const GuestClaim *claim)
 {
-    if (claim->is_present || claim->standing == CLAIM_DEPARTED)
+    if (claim->is_present || claim->phase == CLAIM_DEPARTED)
         return FALSE;
-    if (claim->standing != CLAIM_OWNED)
+    if (claim->phase != CLAIM_OWNED)
         return TRUE;
 
     return !*claim->entry.state && pass_get_work(pass, claim) != GUEST_WORK_NONE;
@@ -251,7 +251,7 @@ static Bond find_bond_at_path(const Matching *matching, const Pair *pair,
 
     if (pair->match == GUEST_MATCH_OTHER)
         return BOND_NONE;
-    if (claim->standing == CLAIM_DEPARTED && is_other_directory(&pair->claim->last, seen))
+    if (claim->phase == CLAIM_DEPARTED && is_other_directory(&pair->claim->last, seen))
         return BOND_NONE;
     if (pair->match == GUEST_MATCH_UNSURE || is_unreadable)
         return BOND_DOUBT;
@@ -274,7 +274,7 @@ static Bond find_bond_elsewhere(const Matching *matching, const Pair *pair,
 
     if (reconcile_has_fault(RECONCILE_FAULT_NO_MOVES))
         return BOND_NONE;
-    if (claim->standing == CLAIM_DEPARTED ||
+    if (claim->phase == CLAIM_DEPARTED ||
         facts->ask->is_supervised(claim->entry.number, facts->user))
         return BOND_NONE;
     if (guest_traits_share_directory(last, seen))
@@ -289,8 +289,7 @@ static Bond find_bond_elsewhere(const Matching *matching, const Pair *pair,
         return BOND_NONE;
 
     /* A guest that a task takes away may leave a copy behind. */
-    if (claim->standing != CLAIM_OWNED ||
-        pass_get_work(matching->pass, claim) != GUEST_WORK_NONE)
+    if (claim->phase != CLAIM_OWNED || pass_get_work(matching->pass, claim) != GUEST_WORK_NONE)
         return BOND_NONE;
 
     /* Or it is the stale definition of a copy that another node has taken over. */
@@ -317,11 +316,11 @@ static void add_to_index(GHashTable *index, const char *key, gpointer value)
 static void build_indexes(Matching *matching)
 {
     HASH_EACH (PassClaim, claim, matching->pass->claims) {
-        if (guest_claim_is_doomed(&claim->claim))
+        if (guest_claim_is_pending_delete(&claim->claim))
             continue;
 
-        const GuestSighting sighting = recall_sighting(matching->pass, &claim->claim);
-        claim->last = guest_traits(sighting.occupant ? sighting.occupant : sighting.traits);
+        const GuestLastSeen last_seen = recall_last_seen(matching->pass, &claim->claim);
+        claim->last = guest_traits(last_seen.occupant ? last_seen.occupant : last_seen.traits);
         add_to_index(matching->claims, claim->claim.entry.native, claim);
         add_to_index(matching->claims, claim->claim.entry.next_native, claim);
         add_to_index(matching->claims, claim->last.directory_stamp, claim);

@@ -20,7 +20,7 @@ static void judge_departed(Pass *pass, PassClaim *claim)
     const GuestFacts *facts = pass->facts;
     const GuestEntry *entry = &claim->claim.entry;
     if (has_local_record(claim)) {
-        claim->claim.standing = CLAIM_OWNED;
+        claim->claim.phase = CLAIM_OWNED;
         return;
     }
 
@@ -42,9 +42,9 @@ static void judge_present(Pass *pass, PassClaim *claim)
         pass_require_survey(pass, next->entry.kind))
         next->entry.next_native = NULL;
 
-    if (next->standing == CLAIM_CREATING && next->revision)
-        next->standing = CLAIM_OWNED;
-    else if (next->standing == CLAIM_DEPARTED)
+    if (next->phase == CLAIM_CREATING && next->revision)
+        next->phase = CLAIM_OWNED;
+    else if (next->phase == CLAIM_DEPARTED)
         judge_departed(pass, claim);
 }
 
@@ -94,7 +94,7 @@ static void number_new_guests(Pass *pass)
 {
     int last = 0;
     PTR_EACH (const GuestClaim, creation, pass->unnumbered) {
-        GuestClaim claim = {.entry = creation->entry, .standing = CLAIM_CREATING};
+        GuestClaim claim = {.entry = creation->entry, .phase = CLAIM_CREATING};
         claim.entry.number = last = find_number(pass->facts, last);
         pass_add_claim(pass, &claim);
     }
@@ -144,13 +144,13 @@ static void judge_vanished(Pass *pass, PassClaim *claim, PassClaim *occupant)
     }
 
     /* An arrival may yet be called off. */
-    const gboolean is_displaced = occupant && occupant->claim.standing == CLAIM_OWNED;
+    const gboolean is_displaced = occupant && occupant->claim.phase == CLAIM_OWNED;
     if (is_displaced && !facts->ask->is_replicated(next->entry.number, facts->user)) {
         occupant->claim.replaced = next->entry.number;
         if (next->is_untried && !facts->is_current)
             return;
         if (pass_require_survey(pass, next->entry.kind))
-            next->standing = CLAIM_REPLACED;
+            next->phase = CLAIM_REPLACED;
         return;
     }
 
@@ -175,7 +175,7 @@ static void judge_absent(Pass *pass, PassClaim *claim)
     if (facts->is_surveyed && facts->is_current)
         next->is_untried = FALSE;
 
-    if (next->standing == CLAIM_DEPARTED) {
+    if (next->phase == CLAIM_DEPARTED) {
         claim->is_dropped = !has_local_record(claim);
         return;
     }
@@ -183,9 +183,9 @@ static void judge_absent(Pass *pass, PassClaim *claim)
         return;
 
     PassClaim *occupant = find_occupant(pass, next);
-    if (next->standing == CLAIM_OWNED && pass_get_work(pass, next) == GUEST_WORK_NONE)
+    if (next->phase == CLAIM_OWNED && pass_get_work(pass, next) == GUEST_WORK_NONE)
         judge_vanished(pass, claim, occupant);
-    if (occupant && next->standing == CLAIM_REPLACED)
+    if (occupant && next->phase == CLAIM_REPLACED)
         occupant->claim.replaced = next->entry.number;
 }
 
@@ -213,7 +213,7 @@ static void add_claim_action(GArray *actions, ReconcileVerb verb, const GuestCla
 
 static gboolean has_changed(const GuestClaim *before, const GuestClaim *now)
 {
-    if (!before || before->standing != now->standing || before->revision != now->revision)
+    if (!before || before->phase != now->phase || before->revision != now->revision)
         return TRUE;
     if (before->replaced != now->replaced || before->twin != now->twin)
         return TRUE;
@@ -229,13 +229,13 @@ static gboolean needs_transaction(const Pass *pass, const PassClaim *claim)
     const GuestClaim *next = &claim->claim;
     if (claim->is_contested || claim->is_waiting || guest_claim_is_tentative(next))
         return FALSE;
-    if (guest_claim_is_doomed(next))
+    if (guest_claim_is_pending_delete(next))
         return has_local_record(claim);
-    if (next->standing == CLAIM_ARRIVING || next->standing == CLAIM_DEPARTED)
+    if (next->phase == CLAIM_ARRIVING || next->phase == CLAIM_DEPARTED)
         return FALSE;
 
     /* The guest may have a record that has not reached this node, or is not matched yet. */
-    if (next->standing == CLAIM_OWNED && !claim->record) {
+    if (next->phase == CLAIM_OWNED && !claim->record) {
         if (next->is_guessed || (!next->is_present && pass_was_never_stored(pass, next)))
             return FALSE;
         if ((pass->needs_survey || pass->facts->is_surveying) &&
@@ -259,7 +259,7 @@ static void list_claim_actions(Pass *pass, PassClaim *claim, int *room, GArray *
     const gboolean is_changed = has_changed(before, next);
     if (is_changed)
         add_claim_action(actions, RECONCILE_CLAIM, next);
-    if (next->standing == CLAIM_REPLACED && (!before || before->standing != CLAIM_REPLACED))
+    if (next->phase == CLAIM_REPLACED && (!before || before->phase != CLAIM_REPLACED))
         add_claim_action(actions, RECONCILE_REPLACED, next);
     if (claim->has_late_state && claim->report)
         add_action(actions, RECONCILE_LATE_STATE, next->entry.number, next->entry.native);
@@ -270,7 +270,8 @@ static void list_claim_actions(Pass *pass, PassClaim *claim, int *room, GArray *
         return;
 
     (*room)--;
-    add_claim_action(actions, guest_claim_is_doomed(next) ? RECONCILE_DELETE : RECONCILE_WRITE,
+    add_claim_action(actions,
+                     guest_claim_is_pending_delete(next) ? RECONCILE_DELETE : RECONCILE_WRITE,
                      next);
 }
 

@@ -24,7 +24,7 @@ static PassClaim *load_record(Pass *pass, const LedgerRecord *record)
 
     /* Stamps mean nothing on another node, and releases before 0.5.0 stored none. */
     if (guest_kind_is_known_by_path(claim.entry.kind) &&
-        !g_str_equal(guest_sighting(claim.entry.sighting).node, facts->ledger->node))
+        !g_str_equal(guest_last_seen(claim.entry.last_seen).node, facts->ledger->node))
         claim.stored_traits =
             pass_keep(pass, facts->ask->parse_traits(&claim.entry, facts->user));
     return pass_add_claim(pass, &claim);
@@ -33,7 +33,7 @@ static PassClaim *load_record(Pass *pass, const LedgerRecord *record)
 /* A guest that is present gets a new number with its report. */
 static void give_up_number(Pass *pass, const GuestClaim *claim)
 {
-    if (claim->standing == CLAIM_CREATING)
+    if (claim->phase == CLAIM_CREATING)
         g_ptr_array_add(pass->unnumbered, (gpointer)(gintptr)claim);
 }
 
@@ -42,7 +42,7 @@ static void review_arrival(Pass *pass, const GuestClaim *claim, const LedgerReco
     const gboolean is_its_record =
         record && (has_same_native(claim, record) || has_same_identity(claim, record));
     const gboolean is_contested = record && !is_its_record;
-    if (is_contested && claim->standing == CLAIM_TAKING && pass->facts->is_current)
+    if (is_contested && claim->phase == CLAIM_TAKING && pass->facts->is_current)
         return;
 
     PassClaim *next = pass_add_claim(pass, claim);
@@ -53,8 +53,8 @@ static void review_arrival(Pass *pass, const GuestClaim *claim, const LedgerReco
     next->claim.revision = record->revision;
     if (record->entry.identity)
         next->claim.entry.identity = record->entry.identity;
-    if (!claim->entry.sighting)
-        next->claim.entry.sighting = record->entry.sighting;
+    if (!claim->entry.last_seen)
+        next->claim.entry.last_seen = record->entry.last_seen;
 }
 
 static void review_without_record(Pass *pass, const GuestClaim *claim)
@@ -66,7 +66,7 @@ static void review_without_record(Pass *pass, const GuestClaim *claim)
     }
 
     /* Its first write may still be on its way. */
-    if (guest_claim_is_doomed(claim)) {
+    if (guest_claim_is_pending_delete(claim)) {
         gconstpointer key = GINT_TO_POINTER(claim->entry.number);
         if (!facts->is_current || g_hash_table_contains(facts->ledger->writing, key))
             pass_add_claim(pass, claim);
@@ -74,7 +74,7 @@ static void review_without_record(Pass *pass, const GuestClaim *claim)
     }
 
     const gboolean was_deleted = claim->revision && !facts->is_joining;
-    if (claim->standing == CLAIM_OWNED && (was_deleted || claim->is_guessed))
+    if (claim->phase == CLAIM_OWNED && (was_deleted || claim->is_guessed))
         return;
     pass_add_claim(pass, claim)->claim.revision = 0;
 }
@@ -84,9 +84,9 @@ static gboolean is_known_record(const GuestClaim *claim, const LedgerRecord *rec
     /* Revisions alone would not do: a join brings another store's. */
     if (!has_same_identity(claim, record))
         return !record->entry.identity && record->revision == claim->revision;
-    if (record->revision == claim->revision || record->is_echo)
+    if (record->revision == claim->revision || record->is_own_write)
         return TRUE;
-    return claim->standing == CLAIM_DELETED || guest_entry_equal(&claim->entry, &record->entry);
+    return claim->phase == CLAIM_DELETED || guest_entry_equal(&claim->entry, &record->entry);
 }
 
 static void review_local_record(Pass *pass, const GuestClaim *claim, const LedgerRecord *record)
@@ -94,8 +94,8 @@ static void review_local_record(Pass *pass, const GuestClaim *claim, const Ledge
     if (is_known_record(claim, record)) {
         GuestClaim *next = &pass_add_claim(pass, claim)->claim;
         next->revision = record->revision;
-        if (claim->standing == CLAIM_CREATING && pass_get_work(pass, claim) != GUEST_WORK_NONE)
-            next->standing = CLAIM_OWNED;
+        if (claim->phase == CLAIM_CREATING && pass_get_work(pass, claim) != GUEST_WORK_NONE)
+            next->phase = CLAIM_OWNED;
         return;
     }
 
@@ -118,14 +118,14 @@ static void review_remote_record(Pass *pass, const GuestClaim *claim,
                                  const LedgerRecord *record)
 {
     const GuestFacts *facts = pass->facts;
-    if (guest_claim_is_doomed(claim))
+    if (guest_claim_is_pending_delete(claim))
         return;
-    if (claim->standing == CLAIM_DEPARTED) {
+    if (claim->phase == CLAIM_DEPARTED) {
         pass_add_claim(pass, claim);
         return;
     }
 
-    const gboolean is_alike = claim->standing == CLAIM_OWNED && has_same_native(claim, record);
+    const gboolean is_alike = claim->phase == CLAIM_OWNED && has_same_native(claim, record);
     const gboolean was_taken = is_alike && g_str_equal(record->from, facts->ledger->node);
     if (is_alike && !was_taken &&
         facts->ask->was_this_node(&claim->entry, record->node, facts->user)) {
@@ -138,7 +138,7 @@ static void review_remote_record(Pass *pass, const GuestClaim *claim,
 
     if (was_taken || has_same_identity(claim, record)) {
         const gboolean returns = pass_get_work(pass, claim) == GUEST_WORK_BRINGS;
-        pass_add_claim(pass, claim)->claim.standing = returns ? CLAIM_ARRIVING : CLAIM_DEPARTED;
+        pass_add_claim(pass, claim)->claim.phase = returns ? CLAIM_ARRIVING : CLAIM_DEPARTED;
         return;
     }
 
@@ -146,7 +146,7 @@ static void review_remote_record(Pass *pass, const GuestClaim *claim,
      * that is under way may yet succeed. */
     const gboolean is_writing =
         g_hash_table_contains(facts->ledger->writing, GINT_TO_POINTER(claim->entry.number));
-    if (!is_writing && (facts->is_current || claim->standing == CLAIM_CREATING)) {
+    if (!is_writing && (facts->is_current || claim->phase == CLAIM_CREATING)) {
         give_up_number(pass, claim);
         return;
     }
@@ -163,7 +163,7 @@ void pass_review_claims(Pass *pass)
         const LedgerRecord *record = guest_ledger_get_record(ledger, claim->entry.number);
         if (!claim->entry.number)
             give_up_number(pass, claim);
-        else if (claim->standing == CLAIM_ARRIVING || claim->standing == CLAIM_TAKING)
+        else if (claim->phase == CLAIM_ARRIVING || claim->phase == CLAIM_TAKING)
             review_arrival(pass, claim, record);
         else if (!record)
             review_without_record(pass, claim);
