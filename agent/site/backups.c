@@ -1,6 +1,6 @@
 #include "agent/site/backups.h"
 
-#include "agent/backup/recovery/resettle.h"
+#include "agent/backup/recovery/untrusted.h"
 #include "agent/backup/storage.h"
 #include "agent/site/ledger.h"
 #include "agent/storage/catalog.h"
@@ -129,7 +129,7 @@ static json_t *examine(const Search *search, const Backup *backup, gint64 genera
     if (!source)
         return NULL;
 
-    const gint64 has = backup_resettle_get_generation(source, search->uuid);
+    const gint64 has = backup_get_signed_generation(source, search->uuid);
     if (!has || (generation && has != generation))
         return NULL;
 

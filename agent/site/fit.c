@@ -1,6 +1,7 @@
 #include "agent/site/fit.h"
 
-#include "agent/backup/recovery/resettle.h"
+#include "agent/backup/recovery/remap.h"
+#include "agent/backup/recovery/untrusted.h"
 #include "agent/core/inventory.h"
 #include "agent/firewall/documents.h"
 #include "agent/guest/inventory/guests_private.h"
@@ -56,7 +57,7 @@ typedef struct {
 static void check_trust(const Fitting *self)
 {
     g_autofree char *privilege =
-        self->pairing.trust ? NULL : backup_resettle_find_privilege(self->spec);
+        self->pairing.trust ? NULL : backup_untrusted_find_privilege(self->spec);
     if (privilege)
         wire_array_add_printf(self->obstacles,
                               "it would get %s: allow that with 'gantry cluster site-set %s "
@@ -69,7 +70,7 @@ static char *choose_storage(const Fitting *self, const GuestDiskSpec *disk)
 {
     const GuestDiskSpec *now = guest_spec_disk(self->present, disk->name);
     if (!now || !now->source)
-        return g_strdup(backup_resettle_disk(self->pairing.storages, self->found.facts, disk));
+        return g_strdup(backup_remap_storage(self->pairing.storages, self->found.facts, disk));
 
     g_autofree char *volume = NULL;
     return g_strdup(
@@ -144,7 +145,7 @@ static void connect_nics(const Fitting *self)
     }
 
     g_autoptr(GError) failure = NULL;
-    if (!backup_resettle_nics(self->pairing.bridges, self->spec, self->present, &failure))
+    if (!backup_remap_bridges(self->pairing.bridges, self->spec, self->present, &failure))
         wire_array_add(self->obstacles, failure->message);
 }
 

@@ -1,5 +1,6 @@
 /* site/fit - the method site.fit: what this node lacks for the other site's guests, by the
- * rules of their restores (backup/recovery/resettle.h) and of admission. It changes nothing. */
+ * rules of their restores (remap.h and untrusted.h in backup/recovery/) and of admission. It
+ * changes nothing. */
 #pragma once
 
 #include "agent/rpc/request.h"

@@ -1,7 +1,7 @@
 #include "agent/site/roster.h"
 
 #include "agent/backup/owner.h"
-#include "agent/backup/recovery/resettle.h"
+#include "agent/backup/recovery/untrusted.h"
 #include "agent/backup/storage.h"
 #include "agent/backup/tasks.h"
 #include "agent/guest/inventory/guests.h"
@@ -137,7 +137,7 @@ static char *identify_deleted(const Roster *self, BackupStore *store, const Back
         return NULL;
 
     const char *uuid = site_mark_of(source->facts).uuid;
-    const gint64 generation = backup_resettle_get_generation(source, uuid);
+    const gint64 generation = backup_get_signed_generation(source, uuid);
     if (!generation || !allows(self, uuid, SITE_REVIVE))
         return NULL;
     if (json_object_get(self->entries, uuid))

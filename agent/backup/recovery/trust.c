@@ -1,6 +1,6 @@
 #include "agent/backup/recovery/trust.h"
 
-#include "agent/backup/recovery/resettle.h"
+#include "agent/backup/recovery/untrusted.h"
 #include "agent/backup/storage.h"
 #include "agent/backup/tasks.h"
 #include "agent/guest/rules/tenant.h"
@@ -50,10 +50,10 @@ static char *find_privilege(const json_t *storages, const GuestSpec *saved,
     }
 
     for (const GuestDiskSpec *disk = spec.disks; disk; disk = disk->next)
-        if (backup_resettle_is_other_medium(storages, disk) &&
+        if (backup_untrusted_is_unsafe_cdrom(storages, disk) &&
             g_file_test(disk->source, G_FILE_TEST_EXISTS))
             return g_strdup_printf("the node's %.200s", disk->source);
-    return backup_resettle_find_privilege(&spec);
+    return backup_untrusted_find_privilege(&spec);
 }
 
 /* Backups from before 0.4.0 record no cluster, and go by their guest. */

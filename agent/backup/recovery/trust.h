@@ -3,7 +3,7 @@
  *
  *  - a storage that encrypts yields only backups that a key of this cluster has signed;
  *  - an unsigned backup that is not on record as this cluster's gets no more than a guest from
- *    a second site (resettle.h).
+ *    a second site (untrusted.h).
  *
  * All refusals are WIRE_ERROR_STATE, for the field "trust". */
 #pragma once

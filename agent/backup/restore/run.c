@@ -2,8 +2,9 @@
 #include "agent/backup/live/begin.h"
 #include "agent/backup/live/protection.h"
 #include "agent/backup/recovery/mark.h"
-#include "agent/backup/recovery/resettle.h"
+#include "agent/backup/recovery/remap.h"
 #include "agent/backup/recovery/trust.h"
+#include "agent/backup/recovery/untrusted.h"
 #include "agent/backup/restore/firewall_rules.h"
 #include "agent/backup/restore/private.h"
 #include "agent/backup/storage.h"
@@ -65,7 +66,7 @@ static void choose_storage(const GuestRestore *restore, const GuestSpec *present
     StorageConfig config;
 
     if (!guest_spec_disk(present, disk->name))
-        disk->storage = backup_resettle_disk(
+        disk->storage = backup_remap_storage(
             params.storages, params.site_guest ? restore->source->facts : NULL, disk);
 
     /* The copy of a node's disk goes to the default storage, unless that could end a failover.
@@ -173,7 +174,9 @@ static gboolean run_guest_admission_checks(const GuestRestore *restore,
     for (GuestDiskSpec *disk = parts->spec->disks; disk; disk = disk->next)
         if (gets_volume(restore, disk) && !g_ptr_array_find(parts->kept_disks, disk, NULL))
             choose_storage(restore, parts->present, disk);
-    if (!backup_resettle_guest(request->params, restore, parts, error))
+    if (!backup_remap_apply(request->params, parts, error))
+        return FALSE;
+    if (!backup_untrusted_restrict_site_guest(request->params, restore, parts->spec, error))
         return FALSE;
 
     g_autoptr(GError) refusal = NULL;

@@ -1,43 +1,16 @@
-#include "agent/backup/recovery/resettle.h"
+#include "agent/backup/recovery/untrusted.h"
 
-#include "agent/guest/inventory/facts.h"
 #include "agent/guest/rules/tenant.h"
 #include "agent/store/sites.h"
 #include "backend/base/error.h"
 #include "backend/guest/backup/backup.h"
-#include "backend/guest/spec/renames.h"
 #include "backend/storage/drivers/files.h"
 #include "backend/storage/handle.h"
 #include "backend/wire/params/backup.h"
 
 #include <string.h>
 
-const char *backup_resettle_disk(WireStrings renames, const json_t *facts,
-                                 const GuestDiskSpec *disk)
-{
-    const char *old = disk->storage;
-    if (facts && disk->source)
-        old = wire_get_string(json_object_get(facts, GUEST_FACT_STORAGES), disk->source, NULL);
-
-    const char *name = renames_find(renames, disk->name);
-    if (!name)
-        name = renames_find(renames, old);
-    return name ? name : old;
-}
-
-gboolean backup_resettle_nics(WireStrings renames, GuestSpec *spec, const GuestSpec *present,
-                              GError **error)
-{
-    for (GuestNicSpec *nic = spec->nics; nic; nic = nic->next) {
-        if (present && guest_spec_find_old_nic(present, spec, nic))
-            continue;
-        if (!renames_apply_to_nic(renames, spec, nic, error))
-            return FALSE;
-    }
-    return TRUE;
-}
-
-gint64 backup_resettle_get_generation(const RestoreSource *source, const char *uuid)
+gint64 backup_get_signed_generation(const RestoreSource *source, const char *uuid)
 {
     const SiteMark mark = site_mark_of(source->facts);
     if (!g_str_equal(mark.uuid, uuid))
@@ -45,8 +18,9 @@ gint64 backup_resettle_get_generation(const RestoreSource *source, const char *u
     return source->is_signed ? mark.generation : 0;
 }
 
-/* A restore leaves such a disk where the definition has it. */
-static const GuestDiskSpec *find_disk_of_node(const GuestSpec *spec)
+/* Finds a disk that is a file or device of the node, not a volume of the guest. A restore does
+ * not replace it, so the guest would get whatever is at that path here. */
+static const GuestDiskSpec *find_host_disk(const GuestSpec *spec)
 {
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
         if (disk->source && !disk->own && (!disk->cdrom || !disk->name))
@@ -54,14 +28,14 @@ static const GuestDiskSpec *find_disk_of_node(const GuestSpec *spec)
     return NULL;
 }
 
-char *backup_resettle_find_privilege(const GuestSpec *spec)
+char *backup_untrusted_find_privilege(const GuestSpec *spec)
 {
     const GuestRestorer *restorer = guest_driver_of(spec->kind)->saver->restorer;
     g_autofree char *setting = restorer->find_privilege(spec->definition);
     if (setting)
         return g_strdup_printf("the setting '%.200s'", setting);
 
-    const GuestDiskSpec *disk = find_disk_of_node(spec);
+    const GuestDiskSpec *disk = find_host_disk(spec);
     if (disk)
         return g_strdup_printf("the node's %.200s", disk->source);
 
@@ -69,7 +43,7 @@ char *backup_resettle_find_privilege(const GuestSpec *spec)
     return privilege ? privilege : restorer->find_node_resource(spec->definition);
 }
 
-gboolean backup_resettle_is_other_medium(const json_t *storages, const GuestDiskSpec *disk)
+gboolean backup_untrusted_is_unsafe_cdrom(const json_t *storages, const GuestDiskSpec *disk)
 {
     if (!disk->cdrom || disk->own || !disk->source)
         return FALSE;
@@ -80,10 +54,10 @@ gboolean backup_resettle_is_other_medium(const json_t *storages, const GuestDisk
     return storage_name_for_location(storages, disk->source, &volume) == NULL;
 }
 
-static void eject_other_media(const GuestRestore *restore, GuestSpec *spec)
+static void eject_unsafe_cdroms(const GuestRestore *restore, GuestSpec *spec)
 {
     for (GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
-        if (!backup_resettle_is_other_medium(restore->settings->storages, disk))
+        if (!backup_untrusted_is_unsafe_cdrom(restore->settings->storages, disk))
             continue;
 
         job_warn(restore->job, "the drive %s is empty: %s is no ISO image in a storage here",
@@ -92,27 +66,21 @@ static void eject_other_media(const GuestRestore *restore, GuestSpec *spec)
     }
 }
 
-gboolean backup_resettle_guest(const json_t *json, const GuestRestore *restore,
-                               const GuestTransition *parts, GError **error)
+gboolean backup_untrusted_restrict_site_guest(const json_t *json, const GuestRestore *restore,
+                                              GuestSpec *spec, GError **error)
 {
     const BackupRestoreParams params = backup_restore_params(json);
     const RestoreSource *source = restore->source;
-    if (!renames_check(params.storages, FALSE, "storages", error))
-        return FALSE;
-    if (!renames_check(params.bridges, TRUE, "bridges", error))
-        return FALSE;
-    if (!backup_resettle_nics(params.bridges, parts->spec, parts->present, error))
-        return FALSE;
     if (!params.site_guest)
         return TRUE;
 
-    if (!backup_resettle_get_generation(source, params.site_guest))
+    if (!backup_get_signed_generation(source, params.site_guest))
         return wire_fail_field(error, WIRE_ERROR_STATE, "site_guest",
                                "%s is not a signed backup of that guest", source->name);
     if (params.trust)
         return TRUE;
 
-    g_autofree char *privilege = backup_resettle_find_privilege(source->spec);
+    g_autofree char *privilege = backup_untrusted_find_privilege(source->spec);
     if (privilege)
         return wire_fail_field(error, WIRE_ERROR_STATE, "trust",
                                "the guest in %s would get %s, and its site is not trusted",
@@ -123,6 +91,6 @@ gboolean backup_resettle_guest(const json_t *json, const GuestRestore *restore,
         return wire_fail(error, WIRE_ERROR_STATE, "%s lacks the container's root",
                          source->name);
 
-    eject_other_media(restore, parts->spec);
+    eject_unsafe_cdroms(restore, spec);
     return TRUE;
 }
