@@ -128,8 +128,8 @@ json_t *proxmox_call_gantryd(const ProxmoxCall *call, const char *method, json_t
 json_t *proxmox_rpc_discard_result(const ProxmoxCall *call, const char *method, json_t *params,
                                    GError **error)
 {
-    json_decref(proxmox_call_gantryd(call, method, params, error));
-    return NULL;
+    g_autoptr(json_t) result = proxmox_call_gantryd(call, method, params, error);
+    return result ? json_null() : NULL;
 }
 
 json_t *proxmox_rpc_get_result_field(const ProxmoxCall *call, const char *method,

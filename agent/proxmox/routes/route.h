@@ -148,7 +148,8 @@ void proxmox_warn_of_failed_call(const ProxmoxCall *call, const char *node, cons
  * is NULL, a failure becomes such a warning. So does each storage in the result's "silent". */
 json_t *proxmox_call_gantryd(const ProxmoxCall *call, const char *method, json_t *params,
                              GError **error);
-/* Like proxmox_call_gantryd(), but returns NULL, since Proxmox answers a change with null. */
+/* Like proxmox_call_gantryd(), but returns JSON null on success, as Proxmox answers a change.
+ */
 json_t *proxmox_rpc_discard_result(const ProxmoxCall *call, const char *method, json_t *params,
                                    GError **error);
 /* Calls a method and returns the list in one member of its result, as a new reference. */

@@ -4,6 +4,8 @@
  *  networks. Proxmox's subnets are fields of a Gantry network, one per address family. Changes
  *  take effect at once, and "apply" only checks that all nodes have them. A zone counts as
  *  pending from its change until that check, as clients expect.
+ *
+ *  Each handler returns NULL only with an error. One that makes a change returns JSON null.
  */
 #include "agent/proxmox/routes/route.h"
 #include "backend/wire/params/api.h"
@@ -12,12 +14,13 @@
 
 #define SDN "/cluster/sdn"
 
+/* Returns a new reference. */
 static json_t *find_row(const json_t *rows, const char *key, const char *name, GError **error)
 {
-    json_t *found = json_incref(wire_array_find(rows, key, name));
-    if (rows && !found)
-        wire_error_set(error, WIRE_ERROR_NOT_FOUND, "sdn '%s' does not exist", name);
-    return found;
+    json_t *found = wire_array_find(rows, key, name);
+    if (!found)
+        return wire_fail_null(error, WIRE_ERROR_NOT_FOUND, "sdn '%s' does not exist", name);
+    return json_incref(found);
 }
 
 /* ---- zones ---- */
@@ -128,6 +131,8 @@ static json_t *list_sdn_zones(const ProxmoxCall *call, GError **error)
 static json_t *show_sdn_zone(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) zones = list_sdn_zones_of_type(call, NULL, error);
+    if (!zones)
+        return NULL;
     return find_row(zones, "zone", call->args.zone, error);
 }
 
@@ -161,18 +166,24 @@ static gboolean check_zone_lists_all_nodes(const ProxmoxCall *call, GError **err
     return TRUE;
 }
 
-static json_t *add_or_update_zone(const ProxmoxCall *call, GError **error)
+/* before: the zone as the API shows it, or NULL for a new one. */
+static gboolean check_zone_settings(const ProxmoxCall *call, const json_t *before,
+                                    GError **error)
 {
     static const char *const needed[] = {"bridge", "tag"};
-    g_autoptr(json_t) before = call->args.type ? NULL : show_sdn_zone(call, NULL);
     for (size_t i = 0; i < G_N_ELEMENTS(needed); i++)
         if (proxmox_call_deletes_key(call, needed[i]) && json_object_get(before, needed[i]))
-            return wire_fail_field_null(
-                error, WIRE_ERROR_PARAMS, "delete",
-                "a zone of this type needs its %s, which cannot be deleted", needed[i]);
-    if (!check_vxlan_peers_are_members(call, error) || !check_zone_lists_all_nodes(call, error))
-        return NULL;
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, "delete",
+                                   "a zone of this type needs its %s, which cannot be deleted",
+                                   needed[i]);
 
+    if (!check_vxlan_peers_are_members(call, error))
+        return FALSE;
+    return check_zone_lists_all_nodes(call, error);
+}
+
+static json_t *build_zone_params(const ProxmoxCall *call, const json_t *before)
+{
     json_t *params =
         json_pack("{s:s,s:s*}", "zone", call->args.zone, "kind",
                   g_strcmp0(call->args.type, "simple") == 0 ? "local" : call->args.type);
@@ -189,14 +200,26 @@ static json_t *add_or_update_zone(const ProxmoxCall *call, GError **error)
         proxmox_call_deletes_key(call, "vlan-protocol"))
         wire_set_nonempty_string(params, "service_protocol", "802.1q");
     proxmox_copy_param(params, "service_protocol", call, "vlan-protocol");
+    return params;
+}
 
-    (void)proxmox_rpc_discard_result(call, "zone.add", params, error);
+/* A zone that already awaits an apply keeps its state. */
+static gboolean mark_zone_changed(const ProxmoxCall *call, GError **error)
+{
+    g_autoptr(json_t) states = proxmox_read_saved_api_params(call, SDN);
+    if (json_object_get(states, call->args.zone))
+        return TRUE;
+    return set_pending_state_of_sdn_zone(call, call->args.zone, "changed", error);
+}
 
-    const char *name = call->args.zone;
-    g_autoptr(json_t) states = before ? proxmox_read_saved_api_params(call, SDN) : NULL;
-    if (!*error && !json_object_get(states, name))
-        (void)set_pending_state_of_sdn_zone(call, name, before ? "changed" : "new", error);
-    return NULL;
+static gboolean save_zone(const ProxmoxCall *call, const json_t *before, GError **error)
+{
+    if (!check_zone_settings(call, before, error))
+        return FALSE;
+
+    g_autoptr(json_t) saved =
+        proxmox_call_gantryd(call, "zone.add", build_zone_params(call, before), error);
+    return saved != NULL;
 }
 
 static json_t *add_sdn_zone(const ProxmoxCall *call, GError **error)
@@ -210,7 +233,11 @@ static json_t *add_sdn_zone(const ProxmoxCall *call, GError **error)
         return wire_fail_null(error, WIRE_ERROR_STATE,
                               "sdn zone object ID '%s' already defined", name);
 
-    return add_or_update_zone(call, error);
+    if (!save_zone(call, NULL, error))
+        return NULL;
+    if (!set_pending_state_of_sdn_zone(call, name, "new", error))
+        return NULL;
+    return json_null();
 }
 
 static json_t *update_existing_zone(const ProxmoxCall *call, GError **error)
@@ -218,7 +245,12 @@ static json_t *update_existing_zone(const ProxmoxCall *call, GError **error)
     g_autoptr(json_t) zone = show_sdn_zone(call, error);
     if (!zone)
         return NULL;
-    return add_or_update_zone(call, error);
+
+    if (!save_zone(call, zone, error))
+        return NULL;
+    if (!mark_zone_changed(call, error))
+        return NULL;
+    return json_null();
 }
 
 static json_t *apply_sdn_config(const ProxmoxCall *call, GError **error)
@@ -248,13 +280,18 @@ static json_t *vnet_to_json(const json_t *vnet)
 static json_t *find_vnet(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) vnets = query_vnets(call, error);
+    if (!vnets)
+        return NULL;
     return find_row(vnets, "vnet", call->args.vnet, error);
 }
 
 static json_t *list_vnets(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) vnets = query_vnets(call, error);
-    json_t *made = vnets ? json_array() : NULL;
+    if (!vnets)
+        return NULL;
+
+    json_t *made = json_array();
     JSON_EACH (vnet, vnets)
         json_array_append_new(made, vnet_to_json(vnet));
     return made;
@@ -271,10 +308,11 @@ static json_t *add_or_update_vnet(const ProxmoxCall *call, GError **error)
 {
     gboolean is_new = g_str_equal(call->row->verb, "POST");
     g_autoptr(json_t) zone = NULL;
-    if (call->args.zone)
+    if (call->args.zone) {
         zone = show_sdn_zone(call, error);
-    if (*error)
-        return NULL;
+        if (!zone)
+            return NULL;
+    }
 
     const char *type = pve_zone(zone).type;
     json_t *params = json_pack("{s:s}", "vnet", call->args.vnet);
@@ -327,15 +365,23 @@ static json_t *subnet_to_json(VnetReply vnet, size_t family)
 static json_t *list_subnets(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) vnet = find_vnet(call, error);
-    json_t *made = vnet ? json_array() : NULL;
-    for (size_t family = 0; vnet && family < G_N_ELEMENTS(families); family++)
-        (void)json_array_append_new(made, subnet_to_json(vnet_reply(vnet), family));
+    if (!vnet)
+        return NULL;
+
+    json_t *made = json_array();
+    for (size_t family = 0; family < G_N_ELEMENTS(families); family++) {
+        json_t *subnet = subnet_to_json(vnet_reply(vnet), family);
+        if (subnet)
+            json_array_append_new(made, subnet);
+    }
     return made;
 }
 
 static json_t *show_subnet(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) subnets = list_subnets(call, error);
+    if (!subnets)
+        return NULL;
     return find_row(subnets, "id", call->args.subnet, error);
 }
 
@@ -425,6 +471,8 @@ static json_t *set_subnet(const ProxmoxCall *call, GError **error)
 static json_t *remove_subnet(const ProxmoxCall *call, GError **error)
 {
     g_autoptr(json_t) subnets = list_subnets(call, error);
+    if (!subnets)
+        return NULL;
     g_autoptr(json_t) subnet = find_row(subnets, "id", call->args.subnet, error);
     if (!subnet)
         return NULL;
