@@ -5,6 +5,9 @@
 #include "agent/proxmox/tools/tool.h"
 #include "backend/base/directory.h"
 #include "backend/base/io.h"
+#include "backend/wire/params/results.h"
+#include "backend/wire/params/task.h"
+#include "backend/wire/task.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -14,6 +17,8 @@
 
 #define ZSTD       ".zst"
 #define STAYS_ZSTD "WARN: --compress has had no effect: the backup is compressed with zstd\n"
+
+enum { TASKS_LISTED = 10000 }; /* the most that task.list returns */
 
 typedef struct {
     const char *names;   /* values of --compress, separated by | */
@@ -357,42 +362,42 @@ static char *find_archive(Tool *tool, const char *archive)
     return NULL;
 }
 
-/* Returns a task's log. The caller frees it. */
-static char *read_task_log(Tool *tool, const char *task)
+/* Returns the archive's name (g_free) if a backup task has made one, or NULL. */
+static char *query_archive_name(Tool *tool, const char *id)
 {
-    GString *log = g_string_new(NULL);
-    for (json_int_t offset = 0;;) {
-        g_autoptr(json_t) piece = tool_call_agent_and_wait_for_task(
-            tool, "task.log", json_pack("{s:s,s:I}", "task", task, "offset", offset));
-        const TaskLogResult result = task_log_result(piece);
-        if (result.offset <= offset)
-            return g_string_free(log, FALSE);
+    const TaskShowParams params = {.task = id};
+    g_autoptr(json_t) task =
+        tool_call_agent_and_wait_for_task(tool, "task.show", task_show_params_json(&params));
 
-        g_string_append(log, result.text);
-        offset = result.offset;
-    }
+    const char *name = wire_get_string(task_result_of(task), "backup", "");
+    if (!g_regex_match_simple("^vzdump-\\w+-\\d+-[\\w.-]+\\" ZSTD "\\z", name, 0, 0))
+        return NULL;
+    return g_strdup(name);
 }
 
-/* Returns a new array of the names of the archives that this task created. New files in the
- * storage prove nothing, since a job may back up the same guest there meanwhile. */
+/* Returns a new array of the names of the archives that this task's children created, oldest
+ * first. New files in the storage prove nothing, since a job may back up the same guest there
+ * meanwhile. */
 static json_t *list_archives_created_by_task(Tool *tool, const char *upid)
 {
     g_auto(ProxmoxTask) all = {0};
-    g_autofree char *log =
-        proxmox_upid_parse(upid, &all, NULL) ? read_task_log(tool, all.task) : g_strdup("");
+    if (!proxmox_upid_parse(upid, &all, NULL))
+        return json_array();
 
-    g_autoptr(GRegex) line =
-        g_regex_new(" is saved by the task (\\S+)$", G_REGEX_MULTILINE | G_REGEX_RAW, 0, NULL);
-    g_autoptr(GMatchInfo) match = NULL;
+    const TaskListParams params = {.limit = TASKS_LISTED};
+    g_autoptr(json_t) listed =
+        tool_call_agent_and_wait_for_task(tool, "task.list", task_list_params_json(&params));
+    const json_t *tasks = task_list_result(listed).tasks;
+    const TaskItem parent = task_item(wire_array_find(tasks, "id", all.task));
+
     json_t *names = json_array();
-    for (gboolean more = g_regex_match(line, log, 0, &match); more;
-         more = g_match_info_next(match, NULL)) {
-        g_autofree char *id = g_match_info_fetch(match, 1);
-        g_autoptr(json_t) task = tool_call_agent_and_wait_for_task(
-            tool, "task.show", json_pack("{s:s}", "task", id));
-        const char *name = wire_get_string(json_object_get(task, "result"), "backup", "");
-        if (g_regex_match_simple("^vzdump-\\w+-\\d+-[\\w.-]+\\" ZSTD "\\z", name, 0, 0))
-            json_array_append_new(names, json_string(name));
+    WIRE_EACH (task_item, task, tasks) {
+        if (!task_is_child_of(task.json, all.task, parent.owner))
+            continue;
+
+        g_autofree char *name = query_archive_name(tool, task.id);
+        if (name)
+            (void)json_array_insert_new(names, 0, json_string(name));
     }
     return names;
 }
