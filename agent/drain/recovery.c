@@ -6,6 +6,7 @@
 #include "agent/task/agent_call.h"
 #include "backend/base/error.h"
 #include "backend/base/text.h"
+#include "backend/formats/pveconf/config.h"
 #include "backend/placement/answer.h"
 #include "backend/wire/params/backup.h"
 #include "backend/wire/params/guest.h"
@@ -303,6 +304,19 @@ static gboolean supersede_original(Drain *drain, const RecoveryRow *row, const c
     return done != NULL;
 }
 
+/* config: the guest's configuration in Proxmox VE's format. */
+static gboolean starts_at_boot(const RecoveryRow *row, const char *config)
+{
+    GuestKind kind;
+    int number;
+    if (!guest_id_parse(row->guest, &kind, &number))
+        return FALSE;
+
+    g_autoptr(GPtrArray) skipped = g_ptr_array_new_with_free_func(g_free);
+    g_autoptr(GuestSpec) spec = proxmox_config_parse(kind, config, skipped);
+    return spec->onboot;
+}
+
 /* A start order comes with the number. libvirt's flag is known only from the backup. */
 static gboolean restore_autostart(const Drain *drain, const RecoveryRow *row, GError **error)
 {
@@ -311,8 +325,7 @@ static gboolean restore_autostart(const Drain *drain, const RecoveryRow *row, GE
                                                backup_config_params_json(&backup), error);
     if (!saved)
         return FALSE;
-    if (!g_regex_match_simple("^onboot: 1$", wire_get_string(saved, "config", ""),
-                              G_REGEX_MULTILINE, 0))
+    if (!starts_at_boot(row, wire_get_string(saved, "config", "")))
         return TRUE;
 
     const GuestAutostartParams params = {.guest = row->guest, .enable = true};
