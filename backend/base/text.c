@@ -48,19 +48,6 @@ char *wire_text_hide_url_secrets(const char *text)
     return valid;
 }
 
-char *wire_text_to_utf8(const char *bytes, gsize size)
-{
-    gboolean wide =
-        size >= 2 && (memcmp(bytes, "\xff\xfe", 2) == 0 || memcmp(bytes, "\xfe\xff", 2) == 0);
-    if (!wide && memchr(bytes, '\0', size))
-        return NULL;
-    g_autofree char *text = !wide && g_utf8_validate_len(bytes, size, NULL)
-                                ? g_strndup(bytes, size)
-                                : g_convert(bytes, (gssize)size, "UTF-8",
-                                            wide ? "UTF-16" : "ISO-8859-1", NULL, NULL, NULL);
-    return text ? g_strdup(text_skip_bom(text)) : NULL;
-}
-
 const char *text_skip_bom(const char *text)
 {
     static const char mark[] = "\xef\xbb\xbf";

@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <string.h>
 #include <unistd.h>
 
 const char *text_file_display_name(const char *path)
@@ -31,30 +32,66 @@ static GString *read_bytes(const char *path, gsize max, GError **error)
     return bytes;
 }
 
-static gboolean check_unicode(const GString *bytes, const char *path, GError **error)
+/* Returns NULL without a mark of UTF-8 or UTF-16. */
+static const char *charset_of_byte_order_mark(const char *bytes, gsize size)
 {
-    if (g_str_has_prefix(bytes->str, "\xff\xfe") || g_str_has_prefix(bytes->str, "\xfe\xff"))
-        return TRUE;
-
-    const char *end = NULL;
-    if (g_utf8_validate_len(bytes->str, bytes->len, &end))
-        return TRUE;
-
-    guint line = 1;
-    for (const char *at = bytes->str; at < end; at++)
-        line += *at == '\n';
-    return wire_fail(error, WIRE_ERROR_PARAMS, "%s is not UTF-8, in line %u",
-                     text_file_display_name(path), line);
+    if (size >= 3 && memcmp(bytes, "\xef\xbb\xbf", 3) == 0)
+        return "UTF-8";
+    if (size >= 2 && (memcmp(bytes, "\xff\xfe", 2) == 0 || memcmp(bytes, "\xfe\xff", 2) == 0))
+        return "UTF-16";
+    return NULL;
 }
 
-static char *decode(const GString *bytes, const char *path, GError **error)
+static guint find_line_number(const char *text, const char *at)
 {
-    char *text = wire_text_to_utf8(bytes->str, bytes->len);
-    if (!text)
+    guint line = 1;
+    for (; text < at; text++)
+        line += *text == '\n';
+    return line;
+}
+
+char *text_file_decode(const char *name, const char *bytes, gsize size, const char *charset,
+                       GError **error)
+{
+    const char *marked = charset_of_byte_order_mark(bytes, size);
+    if (marked)
+        charset = marked;
+    else if (!charset)
+        charset = "UTF-8";
+
+    gsize taken = 0, length = 0;
+    g_autoptr(GError) failure = NULL;
+    g_autofree char *text =
+        g_convert(size ? bytes : "", (gssize)size, "UTF-8", charset, &taken, &length, &failure);
+    if (g_error_matches(failure, G_CONVERT_ERROR, G_CONVERT_ERROR_NO_CONVERSION))
+        return wire_fail_null(error, WIRE_ERROR_PARAMS, "%s declares the unknown encoding %s",
+                              name, charset);
+    if (!text || taken < size)
         return wire_fail_null(error, WIRE_ERROR_PARAMS,
-                              "%s is not text: save it as UTF-8, uncompressed",
-                              text_file_display_name(path));
-    return text;
+                              "%s is not %s, in line %u: save it as uncompressed text in that "
+                              "encoding",
+                              name, charset, find_line_number(bytes, bytes + taken));
+
+    const char *end = NULL;
+    if (!g_utf8_validate_len(text, length, &end))
+        return wire_fail_null(error, WIRE_ERROR_PARAMS,
+                              "%s is not text, in line %u: save it as UTF-8, uncompressed",
+                              name, find_line_number(text, end));
+    return g_strdup(text_skip_bom(text));
+}
+
+char *text_file_decode_head(const char *bytes, gsize size)
+{
+    /* Given a place for the count, g_convert() accepts a character that is cut off. */
+    gsize taken = 0;
+    const char *charset = charset_of_byte_order_mark(bytes, size);
+    g_autofree char *text = NULL;
+    if (charset)
+        text = g_convert(bytes, (gssize)size, "UTF-8", charset, &taken, NULL, NULL);
+    if (!text)
+        text = g_strndup(size ? bytes : "", size);
+
+    return g_utf8_make_valid(text_skip_bom(text), -1);
 }
 
 char *text_file_read(const char *path, gsize max, GError **error)
@@ -63,17 +100,7 @@ char *text_file_read(const char *path, gsize max, GError **error)
     if (!bytes)
         return NULL;
 
-    if (!check_unicode(bytes, path, error))
-        return NULL;
-    return decode(bytes, path, error);
-}
-
-char *text_file_read_allow_latin1(const char *path, gsize max, GError **error)
-{
-    g_autoptr(GString) bytes = read_bytes(path, max, error);
-    if (!bytes)
-        return NULL;
-    return decode(bytes, path, error);
+    return text_file_decode(text_file_display_name(path), bytes->str, bytes->len, NULL, error);
 }
 
 char *text_file_edit_resolv_conf(const char *text, const char *servers, const char *search)

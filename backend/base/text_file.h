@@ -1,8 +1,9 @@
 /* base/text_file - reads a text that the user names: a file, a pipe, or "-" for standard input.
  * It also edits the text of a resolv.conf, for nodes and containers alike.
  *
- * The result (g_free) is UTF-8 without a byte order mark; UTF-16 is converted, and line endings
- * are kept. Reading blocks until the end of the input. */
+ * A file is UTF-8, unless its byte order mark or its format declares otherwise; nothing is
+ * guessed. The result (g_free) is UTF-8 without that mark, and keeps its line endings. Reading
+ * blocks until the end of the input. */
 #pragma once
 
 #include <glib.h>
@@ -12,8 +13,13 @@
 /* Fails with WIRE_ERROR_NOT_FOUND if path cannot be opened, WIRE_ERROR_LIMIT if it has more
  * than max bytes, and WIRE_ERROR_PARAMS, naming the line, if it is not text. */
 char *text_file_read(const char *path, gsize max, GError **error);
-/* Like text_file_read(), but takes what is not Unicode for Latin-1. */
-char *text_file_read_allow_latin1(const char *path, gsize max, GError **error);
+/* The same for a file's bytes. charset: what the file's format declares, or NULL; a byte order
+ * mark overrides it. name is for the message. Pure. */
+char *text_file_decode(const char *name, const char *bytes, gsize size, const char *charset,
+                       GError **error);
+/* For telling a format from the first bytes of any file: returns the text up to the first NUL,
+ * with U+FFFD for what is invalid. Never NULL. Pure. */
+char *text_file_decode_head(const char *bytes, gsize size);
 
 /* Returns the name for messages: the path itself, or "standard input". */
 const char *text_file_display_name(const char *path);

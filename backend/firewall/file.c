@@ -7,8 +7,7 @@
 
 #include <string.h>
 
-#define REFUSE(...)     wire_fail(error, WIRE_ERROR_PARAMS, __VA_ARGS__)
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
+#define REFUSE(...) wire_fail(error, WIRE_ERROR_PARAMS, __VA_ARGS__)
 
 enum { NAME_MAX_BYTES = 64, PROBLEMS_MAX = 100, SHOWN_MAX = 120 /* characters of a line */ };
 
@@ -284,8 +283,8 @@ FirewallFile *firewall_file_parse(const char *text, FirewallScope scope, GPtrArr
     g_autoptr(GString) above = g_string_new(NULL);
     Reader reader = {file, NULL, above};
 
-    if (text && g_str_has_prefix(text, BYTE_ORDER_MARK))
-        text += strlen(BYTE_ORDER_MARK);
+    if (text)
+        text = text_skip_bom(text);
     for (guint number = 1; text && *text; number++) {
         g_autoptr(GError) error = NULL;
         size_t length = strcspn(text, "\n");

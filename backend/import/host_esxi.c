@@ -245,7 +245,8 @@ static gboolean append_vmdk_chain_sizes_and_mtimes(const Esxi *esxi, ImportFile 
     g_autoptr(GBytes) bytes = import_file_load(file, DESCRIPTOR_MAX, error);
     if (!bytes)
         return FALSE;
-    g_autoptr(VmxText) descriptor = vmx_text_parse(g_bytes_get_data(bytes, NULL), file->size);
+    g_autoptr(VmxText) descriptor =
+        vmx_text_parse(file->name, g_bytes_get_data(bytes, NULL), file->size, NULL);
     if (!descriptor)
         return first > 0 || append_size_and_mtime(esxi, file, text, error);
 
@@ -286,8 +287,8 @@ static gboolean append_snapshot_uid(const Esxi *esxi, GString *text, GError **er
     if (!bytes)
         return wire_pass(error, &failure);
 
-    g_autoptr(VmxText) list = vmx_text_parse(g_bytes_get_data(bytes, NULL), file->size);
-    const char *number = list ? vmx_text_get(list, "snapshot", "lastUID") : NULL;
+    g_autoptr(VmxText) list = vmx_text_parse_head(g_bytes_get_data(bytes, NULL), file->size);
+    const char *number = vmx_text_get(list, "snapshot", "lastUID");
     g_string_append_printf(text, "snapshot %s\n", number ? number : "");
     return TRUE;
 }

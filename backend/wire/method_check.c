@@ -372,8 +372,6 @@ static json_t *normalize_string_parameter(const WireParameter *parameter, const 
         spelled = g_strstrip(regex_replace(bare, "[\\s,;]+", " "));
     else if (parameter->syntax == WIRE_SYNTAX_URL)
         spelled = url_normalize(text);
-    else if (parameter->syntax == WIRE_SYNTAX_USER_DATA)
-        spelled = g_strdup(text_skip_bom(text));
     return json_string(spelled ? spelled : text);
 }
 

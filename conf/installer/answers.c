@@ -429,7 +429,7 @@ ConfNode *conf_answers_parse(const char *name, const char *text, GError **error)
 
 ConfNode *conf_answers_load(const char *path, GError **error)
 {
-    g_autofree char *text = text_file_read_allow_latin1(path, CONF_SIZE_MAX, error);
+    g_autofree char *text = text_file_read(path, CONF_SIZE_MAX, error);
     if (!text)
         return NULL;
     return conf_answers_parse(text_file_display_name(path), text, error);

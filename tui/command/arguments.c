@@ -45,8 +45,7 @@ char arguments_get_short_option(const WireParameter *parameter)
 /* An object is given as JSON, or as the name of a file with it. */
 static json_t *read_value(const WireParameter *parameter, const char *text, GError **error)
 {
-    const char *start = text_skip_bom(text);
-    if (parameter->type != WIRE_TYPE_OBJECT || start[strspn(start, " \t\r\n")] == '{')
+    if (parameter->type != WIRE_TYPE_OBJECT || text[strspn(text, " \t\r\n")] == '{')
         return wire_parameter_from_text(parameter, text, error);
 
     g_autofree char *content = text_file_read(text, OBJECT_MAX, error);

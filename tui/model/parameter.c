@@ -138,7 +138,7 @@ static char *read_file(const char *word, bool allows_streams, GError **error)
                               "a form cannot wait for %s: give a regular file",
                               text_file_display_name(word));
 
-    char *text = text_file_read_allow_latin1(path, FILE_BYTES_MAX, error);
+    char *text = text_file_read(path, FILE_BYTES_MAX, error);
     if (!text)
         return wire_fail_prefix_null(error, "on this machine: ");
     return text;

@@ -8,6 +8,7 @@
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/base/text.h"
+#include "backend/base/text_file.h"
 #include "backend/formats/image.h"
 #include "backend/formats/iso9660.h"
 #include "backend/guest/nameservers.h"
@@ -414,17 +415,6 @@ void guest_remove_seed_directory(const json_t *journal)
         g_warning("cannot remove the files of a cloud-init seed: %s", error->message);
 }
 
-/* Returns UTF-8 (g_free) without a byte order mark, which would hide the first line from
- * cloud-init. Returns NULL unless the bytes are UTF-8 or UTF-16. */
-static char *decode_snippet(const GString *bytes)
-{
-    const gboolean is_utf16 =
-        g_str_has_prefix(bytes->str, "\xff\xfe") || g_str_has_prefix(bytes->str, "\xfe\xff");
-    if (!is_utf16 && !g_utf8_validate_len(bytes->str, bytes->len, NULL))
-        return NULL;
-    return wire_text_to_utf8(bytes->str, bytes->len);
-}
-
 /* Returns the text (g_free) of the snippet STORAGE:snippets/FILE, or NULL. */
 static char *read_snippet(const json_t *catalog, const char *volume, GError **error)
 {
@@ -446,13 +436,19 @@ static char *read_snippet(const json_t *catalog, const char *volume, GError **er
     g_autofree char *root = storage_files_root_path(&storage);
     g_autofree char *path = g_build_filename(root, "snippets", names[1], NULL);
     g_autoptr(GString) bytes = io_read_file(AT_FDCWD, path, SNIPPET_MAX);
-    char *text = bytes ? decode_snippet(bytes) : NULL;
-    if (text)
-        return text;
-    return wire_fail_null(error, WIRE_ERROR_STORAGE,
-                          "the snippet %s can't be used: %s: %s. It must be a file of text, "
-                          "of at most 1 MiB",
-                          volume, path, bytes ? "it is not UTF-8" : g_strerror(errno));
+    if (!bytes)
+        return wire_fail_null(
+            error, WIRE_ERROR_STORAGE,
+            "the snippet %s can't be used: %s: %s. It must be a file of text, "
+            "of at most 1 MiB",
+            volume, path, g_strerror(errno));
+
+    g_autoptr(GError) failure = NULL;
+    char *text = text_file_decode(path, bytes->str, bytes->len, NULL, &failure);
+    if (!text)
+        return wire_fail_null(error, WIRE_ERROR_STORAGE, "the snippet %s can't be used: %s",
+                              volume, failure->message);
+    return text;
 }
 
 /* Any first line passes: snippets also carry other formats, such as Ignition's. */

@@ -177,7 +177,7 @@ static gboolean read_ssh_key_file(const char *name, json_t *value, GError **erro
         return TRUE;
 
     g_autoptr(GError) failure = NULL;
-    g_autofree char *keys = text_file_read_allow_latin1(file, FILE_MAX, &failure);
+    g_autofree char *keys = text_file_read(file, FILE_MAX, &failure);
     if (!keys)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, name, "%s", failure->message);
     if (ssh_keys_contain_private(keys))

@@ -1,6 +1,7 @@
 /* The formats OVF and OVA: a descriptor with its files, in a folder or in a tar. */
 #include "backend/base/error.h"
 #include "backend/base/text.h"
+#include "backend/base/text_file.h"
 #include "backend/formats/format.h"
 #include "backend/formats/ovf/ova.h"
 #include "backend/formats/ovf/package.h"
@@ -196,8 +197,8 @@ static RestoreSource *open_vm_by_id(const ImportSourceRef *from, const char *id,
 /* A license or a DOCTYPE may precede the root element. */
 static gboolean looks_like_ovf_descriptor(const guint8 *head, size_t length)
 {
-    g_autofree char *text = length ? wire_text_to_utf8((const char *)head, length) : NULL;
-    return text && g_regex_match_simple("<([\\w.-]+:)?Envelope[\\s>]", text, G_REGEX_RAW, 0);
+    g_autofree char *text = text_file_decode_head((const char *)head, length);
+    return g_regex_match_simple("<([\\w.-]+:)?Envelope[\\s>]", text, G_REGEX_RAW, 0);
 }
 
 const ImportFormat import_format_ovf = {"ovf", "an OVF", looks_like_ovf_descriptor,

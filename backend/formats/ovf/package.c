@@ -3,6 +3,7 @@
 #include "backend/base/each.h"
 #include "backend/base/error.h"
 #include "backend/base/text.h"
+#include "backend/base/text_file.h"
 
 #include <openssl/evp.h>
 
@@ -264,10 +265,12 @@ static gboolean read_manifest(Package *package, ImportFile *file, GError **error
     if (!bytes)
         return FALSE;
 
-    g_autofree char *text = file->size
-                                ? wire_text_to_utf8(g_bytes_get_data(bytes, NULL), file->size)
-                                : g_strdup("");
-    g_auto(GStrv) lines = g_strsplit_set(text ? text : "?", "\r\n", -1);
+    g_autofree char *text =
+        text_file_decode(file->name, g_bytes_get_data(bytes, NULL), file->size, NULL, error);
+    if (!text)
+        return FALSE;
+
+    g_auto(GStrv) lines = g_strsplit_set(text, "\r\n", -1);
     package->manifest = g_strdup(file->name);
 
     for (char **line = lines; *line; line++)

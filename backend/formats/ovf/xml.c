@@ -1,7 +1,6 @@
 #include "backend/formats/ovf/xml.h"
 
 #include "backend/base/error.h"
-#include "backend/base/text.h"
 
 #include <libxml/parser.h>
 #include <string.h>
@@ -15,18 +14,18 @@ static void reject_xml_doctype(void *parser, const xmlChar *name, const xmlChar 
     xmlStopParser(parser);
 }
 
-/* If encoding is NULL, uses the one that the document declares. */
+/* libxml2 takes the encoding from the byte order mark and the declaration. */
 static OvfXml *parse_document(const char *name, const char *bytes, size_t length,
-                              const char *encoding, GError **error)
+                              GError **error)
 {
     gboolean has_type = FALSE;
     xmlParserCtxt *parser = xmlNewParserCtxt();
     parser->_private = &has_type;
     parser->sax->internalSubset = reject_xml_doctype;
-    g_autoptr(OvfXml) xml = xmlCtxtReadMemory(
-        parser, bytes, (int)length, NULL, encoding,
-        XML_PARSE_NONET | XML_PARSE_NOERROR | XML_PARSE_NOWARNING | XML_PARSE_NOCDATA |
-            XML_PARSE_NODICT | (encoding ? XML_PARSE_IGNORE_ENC : 0));
+    g_autoptr(OvfXml) xml =
+        xmlCtxtReadMemory(parser, bytes, (int)length, NULL, NULL,
+                          XML_PARSE_NONET | XML_PARSE_NOERROR | XML_PARSE_NOWARNING |
+                              XML_PARSE_NOCDATA | XML_PARSE_NODICT);
 
     const xmlError *last = xmlCtxtGetLastError(parser);
     g_autofree char *reason = g_strdup(last && last->message ? last->message : "it is empty");
@@ -61,18 +60,9 @@ static void strip_text_nodes(xmlNode *node)
     }
 }
 
-/* Editors may save a file in an encoding other than the declared one. */
 OvfXml *ovf_xml_parse(const char *name, const char *bytes, size_t length, GError **error)
 {
-    OvfXml *xml = g_utf8_validate_len(bytes, length, NULL)
-                      ? NULL
-                      : parse_document(name, bytes, length, NULL, NULL);
-    if (!xml) {
-        g_autofree char *text = wire_text_to_utf8(bytes, length);
-        const char *begin = text ? g_strchug(text) : "";
-        xml = parse_document(name, begin, strlen(begin), "UTF-8", error);
-    }
-
+    OvfXml *xml = parse_document(name, bytes, length, error);
     if (xml)
         strip_text_nodes(xml->children);
     return xml;

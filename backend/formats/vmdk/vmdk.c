@@ -52,8 +52,8 @@ gboolean vmdk_has_header(const guint8 *head, size_t length)
 {
     if (vmdk_extent_is_sparse(head, length))
         return TRUE;
-    g_autoptr(VmxText) text = vmx_text_parse((const char *)head, length);
-    return text && vmx_text_get(text, NULL, "createType");
+    g_autoptr(VmxText) text = vmx_text_parse_head((const char *)head, length);
+    return vmx_text_get(text, NULL, "createType") != NULL;
 }
 
 static gboolean add_extent(Layer *layer, Extent extent, guint64 sectors, GError **error)
@@ -132,8 +132,10 @@ static gboolean read_monolithic_sparse(Layer *layer, const guint8 *head, GError 
     if (!import_file_read(layer->file, at * VMDK_SECTOR, text, length, error))
         return FALSE;
 
-    layer->descriptor = vmx_text_parse(text, length);
-    if (!layer->descriptor || !layer->descriptor->lines->len)
+    layer->descriptor = vmx_text_parse(layer->file->name, text, length, error);
+    if (!layer->descriptor)
+        return FALSE;
+    if (!layer->descriptor->lines->len)
         return fail_not_vmdk_descriptor(layer, error);
     if (layer->descriptor->lines->len > 1 ||
         !strstr(layer->descriptor->lines->pdata[0], " SPARSE "))
@@ -158,9 +160,10 @@ static gboolean read_vmdk_descriptor(Layer *layer, GError **error)
     if (!bytes)
         return FALSE;
 
-    layer->descriptor = vmx_text_parse(g_bytes_get_data(bytes, NULL), g_bytes_get_size(bytes));
+    layer->descriptor = vmx_text_parse(layer->file->name, g_bytes_get_data(bytes, NULL),
+                                       g_bytes_get_size(bytes), error);
     if (!layer->descriptor)
-        return fail_not_vmdk_descriptor(layer, error);
+        return FALSE;
     return read_extents(layer, error);
 }
 

@@ -1,28 +1,9 @@
 #include "backend/formats/vmx/text.h"
 
 #include "backend/base/text.h"
+#include "backend/base/text_file.h"
 
 #include <string.h>
-
-/* An editor may have saved the file as UTF-8 without updating its encoding line. */
-static char *vmx_bytes_to_utf8(const char *bytes, size_t length)
-{
-    if (length >= 2 && (memcmp(bytes, "\xff\xfe", 2) == 0 || memcmp(bytes, "\xfe\xff", 2) == 0))
-        return wire_text_to_utf8(bytes, length & ~(size_t)1);
-
-    g_autofree char *raw = g_strndup(bytes, length);
-    g_autoptr(GRegex) declaration =
-        g_regex_new("^\\.?encoding *= *\"?([\\w-]{1,32})",
-                    G_REGEX_CASELESS | G_REGEX_MULTILINE | G_REGEX_RAW, 0, NULL);
-    g_autoptr(GMatchInfo) match = NULL;
-    g_autofree char *encoding =
-        !g_utf8_validate(raw, -1, NULL) && g_regex_match(declaration, raw, 0, &match)
-            ? g_match_info_fetch(match, 1)
-            : NULL;
-
-    char *text = encoding ? g_convert(raw, -1, "UTF-8", encoding, NULL, NULL, NULL) : NULL;
-    return text ? text : wire_text_to_utf8(raw, strlen(raw));
-}
 
 static char *parse_vmx_setting_value(const char *at)
 {
@@ -71,12 +52,8 @@ static void setting_free(gpointer data)
     g_free(setting);
 }
 
-VmxText *vmx_text_parse(const char *bytes, size_t length)
+static VmxText *parse_lines(const char *decoded)
 {
-    g_autofree char *decoded = length ? vmx_bytes_to_utf8(bytes, length) : NULL;
-    if (!decoded)
-        return NULL;
-
     VmxText *text = g_new(VmxText, 1);
     *text = (VmxText){g_ptr_array_new_with_free_func(setting_free),
                       g_ptr_array_new_with_free_func(g_free),
@@ -86,6 +63,30 @@ VmxText *vmx_text_parse(const char *bytes, size_t length)
     for (char **line = lines; *line; line++)
         read_line(text, g_strstrip(*line));
     return text;
+}
+
+VmxText *vmx_text_parse_head(const char *bytes, size_t length)
+{
+    g_autofree char *decoded = text_file_decode_head(bytes, length);
+    return parse_lines(decoded);
+}
+
+VmxText *vmx_text_parse(const char *name, const char *bytes, size_t length, GError **error)
+{
+    g_autoptr(VmxText) undecoded = vmx_text_parse_head(bytes, length);
+    const char *charset = vmx_text_get(undecoded, NULL, ".encoding");
+    if (!charset)
+        charset = vmx_text_get(undecoded, NULL, "encoding");
+
+    /* VMware pads a descriptor with NULs. In UTF-16, whose mark begins with 0xfe or 0xff, they
+     * are part of the text. */
+    if (length > 0 && (guchar)*bytes < 0xfe)
+        length = strnlen(bytes, length);
+
+    g_autofree char *decoded = text_file_decode(name, bytes, length, charset, error);
+    if (!decoded)
+        return NULL;
+    return parse_lines(decoded);
 }
 
 void vmx_text_free(VmxText *text)

@@ -24,8 +24,11 @@ typedef struct {
     GHashTable *by_key;  /* private */
 } VmxText;
 
-/* Parses up to the first NUL. Returns NULL if the data is not text. */
-VmxText *vmx_text_parse(const char *bytes, size_t length);
+/* Parses up to the first NUL. Fails like text_file_decode() if the bytes are not in the
+ * encoding that they declare. name is for that message. */
+VmxText *vmx_text_parse(const char *name, const char *bytes, size_t length, GError **error);
+/* For bytes that may be anything, of which only what is ASCII matters. Never NULL. */
+VmxText *vmx_text_parse_head(const char *bytes, size_t length);
 void vmx_text_free(VmxText *text);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(VmxText, vmx_text_free)
 

@@ -335,10 +335,10 @@ static RestoreSource *open_vmx(const ImportSourceRef *from, const char *id, cons
     if (!bytes || !import_file_check_no_vmware_lock(file, error))
         return NULL;
 
-    g_autoptr(VmxText) text = vmx_text_parse(g_bytes_get_data(bytes, NULL), file->size);
+    g_autoptr(VmxText) text =
+        vmx_text_parse(file->name, g_bytes_get_data(bytes, NULL), file->size, error);
     if (!text)
-        return wire_fail_null(error, WIRE_ERROR_PARSE, "%s is not a .vmx file: it is not text",
-                              file->name);
+        return NULL;
     if (vmx_text_get(text, "encryption", "data") && !vmx_text_get(text, NULL, "memSize"))
         return wire_fail_null(error, WIRE_ERROR_PARSE,
                               "%s is encrypted: decrypt the VM in VMware", file->name);
@@ -368,10 +368,7 @@ static RestoreSource *open_vmx(const ImportSourceRef *from, const char *id, cons
 
 static gboolean looks_like_vmx_file(const guint8 *head, size_t length)
 {
-    g_autoptr(VmxText) text = vmx_text_parse((const char *)head, length);
-    if (!text)
-        return FALSE;
-
+    g_autoptr(VmxText) text = vmx_text_parse_head((const char *)head, length);
     if (vmx_text_get(text, "config", "version") || vmx_text_get(text, "virtualHW", "version") ||
         vmx_text_get(text, NULL, "memSize"))
         return TRUE;

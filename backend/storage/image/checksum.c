@@ -2,6 +2,7 @@
 
 #include "backend/base/error.h"
 #include "backend/base/text.h"
+#include "backend/base/text_file.h"
 #include "backend/wire/values/image_name.h"
 
 #include <string.h>
@@ -163,8 +164,12 @@ static gboolean is_list_of_one_file(const char *list_path, const char *name)
 char *storage_checksum_find_in_sums_file(const char *bytes, gsize size, const char *path,
                                          const char *list_path, GError **error)
 {
-    g_autofree char *text = wire_text_to_utf8(bytes, size), *name = g_path_get_basename(path);
-    g_auto(GStrv) lines = g_strsplit_set(text ? text : "", "\r\n", -1);
+    g_autofree char *text = text_file_decode("it", bytes, size, NULL, error);
+    if (!text)
+        return NULL;
+
+    g_autofree char *name = g_path_get_basename(path);
+    g_auto(GStrv) lines = g_strsplit_set(text, "\r\n", -1);
 
     g_autoptr(GRegex) field =
         g_regex_new("^(?|[\\w/-]+ ?\\((.+)\\) ?= "

@@ -1,6 +1,6 @@
 #include "backend/wire/values/url.h"
 
-#include "backend/base/text.h"
+#include <glib.h>
 
 bool url_is_http(const char *text)
 {
@@ -9,7 +9,7 @@ bool url_is_http(const char *text)
 
 char *url_normalize(const char *text)
 {
-    char *url = g_strstrip(g_strdup(text_skip_bom(text)));
+    char *url = g_strstrip(g_strdup(text));
     if (!url_is_http(url))
         return url;
 

@@ -278,6 +278,8 @@ static void test_packages(void)
          "qcow2.ova"},
         {"$0 ovf x.ovf stream.vmdk; sed 's/UTF-8/UTF-16/' x.ovf | iconv -t UTF-16 >wide.ovf",
          "wide.ovf"},
+        {"iconv -t UTF-16 x.ovf >marked.ovf", "marked.ovf"},
+        {"sed 's/UTF-8\"?>/ISO-8859-1\"?><!-- \xe9 -->/' x.ovf >latin.ovf", "latin.ovf"},
     };
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++)
         assert_copies(cases[i][0], cases[i][1]);
@@ -593,6 +595,8 @@ static void test_vmx(void)
         "devices are left out: sound.|settings are left out: vhv.enable.");
     assert_refused("sed s/image.img/gone.vmdk/ a.vmx >b.vmx", "b.vmx",
                    "into the folder of b.vmx");
+    assert_refused("sed /encoding/d a.vmx >b.vmx", "b.vmx", "b.vmx is not UTF-8, in line 3");
+    assert_refused("sed s/windows-1252/runes/ a.vmx >b.vmx", "b.vmx", "unknown encoding runes");
     assert_refused("mkdir a.vmx.lck", "a.vmx", "is in use");
     assert_refused("rmdir a.vmx.lck; echo \"scsi0:10.fileName = $PWD/image\" >>a.vmx", "a.vmx",
                    "is outside of");

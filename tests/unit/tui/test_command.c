@@ -468,7 +468,6 @@ static void test_key_files(void)
         {"UTF-8", "\ufeffssh-ed25519 " KEY " anna\r\n", " anna"},
         {"UTF-8", "# mine\rssh-ed25519 " KEY " anna\r", " anna"},
         {"UTF-16", "ssh-ed25519 " KEY " anna\r\n", " anna"},
-        {"ISO-8859-1", "ssh-ed25519 " KEY " ren\u00e9\n", " ren\u00e9"},
         {"UTF-8",
          "---- BEGIN SSH2 PUBLIC KEY ----\r\nComment: \"anna\"\r\n"
          "AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9\r\nGKJl\r\n"
@@ -491,6 +490,13 @@ static void test_key_files(void)
                                                    params, NULL));
         g_assert_true(json_equal(params, expected));
     }
+
+    g_autoptr(GError) error = NULL;
+    g_autoptr(json_t) params = json_pack("{s:[s]}", "sshkeys", path);
+    g_assert_true(g_file_set_contents(path, "\nssh-ed25519 " KEY " ren\xe9\n", -1, NULL));
+    g_assert_false(
+        parameter_expand_file_values(command_find("vm", "create")->parameters, params, &error));
+    g_assert_nonnull(strstr(error->message, "is not UTF-8, in line 2"));
 
     g_assert_cmpint(g_unlink(path), ==, 0);
 }

@@ -96,7 +96,7 @@ static gboolean read_answers(const char *path, char **text, GError **error)
     if (!path)
         return TRUE;
 
-    g_autofree char *content = text_file_read_allow_latin1(path, CONF_SIZE_MAX, error);
+    g_autofree char *content = text_file_read(path, CONF_SIZE_MAX, error);
     if (!content)
         return FALSE;
 
