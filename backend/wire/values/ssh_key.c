@@ -248,31 +248,8 @@ static gboolean convert_rfc4716_key(const GMatchInfo *match, GString *text, gpoi
     return FALSE;
 }
 
-/* Returns where a second key begins on the line, or NULL. A key after what may be its options,
- * or after a #, stays in the comment: on its own it would allow more than was meant. */
-static const char *find_second_key(const char *line)
+static void add_unless_blank(GPtrArray *keys, const char *line)
 {
-    g_auto(KeyLine) words = {0};
-    if (!key_line_parse(line, &words))
-        return NULL;
-
-    g_autoptr(GRegex) stop = g_regex_new(
-        "(?<!\\S)" KEY_START "|[#\"]|(?<![^\\s,])(no-|restrict|cert-authority|verify-required)",
-        G_REGEX_RAW | G_REGEX_CASELESS, 0, NULL);
-    g_autoptr(GMatchInfo) match = NULL;
-    if (!g_regex_match(stop, words.comment, 0, &match))
-        return NULL;
-
-    int offset = 0;
-    (void)g_match_info_fetch_pos(match, 0, &offset, NULL);
-    return matches("^" KEY_START, words.comment + offset) ? words.comment + offset : NULL;
-}
-
-static void add_keys_of_line(GPtrArray *keys, const char *line)
-{
-    for (const char *second; (second = find_second_key(line)); line = second)
-        g_ptr_array_add(keys, g_strstrip(g_strndup(line, (gsize)(second - line))));
-
     if (line[strspn(line, BLANKS)])
         g_ptr_array_add(keys, g_strstrip(g_strdup(line)));
 }
@@ -289,7 +266,7 @@ GStrv ssh_keys_split(const char *text)
     /* Files that were concatenated each bring their byte order mark. */
     GPtrArray *keys = g_ptr_array_new();
     for (char **line = lines; *line; line++)
-        add_keys_of_line(keys, text_skip_bom(*line));
+        add_unless_blank(keys, text_skip_bom(*line));
     return text_array_to_strv(keys);
 }
 
@@ -315,10 +292,10 @@ static void add_items_of_line(GPtrArray *items, const char *line)
             g_string_append_printf(item, ",%s", word);
             continue;
         }
-        add_keys_of_line(items, item->str);
+        add_unless_blank(items, item->str);
         g_string_assign(item, word + strspn(word, BLANKS));
     }
-    add_keys_of_line(items, item->str);
+    add_unless_blank(items, item->str);
 }
 
 GStrv ssh_keys_split_list(const char *text)

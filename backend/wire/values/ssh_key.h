@@ -16,8 +16,8 @@ typedef struct {
 } SshKey;
 
 /* Splits the content of a file into trimmed lines (g_strfreev) with one key each. Accepts a
- * byte order mark, any line ending, the format of RFC 4716, and keys that a shell has joined
- * with spaces. Drops empty lines, but keeps comments and lines without a key. */
+ * byte order mark, any line ending, and the format of RFC 4716. Drops empty lines, but keeps
+ * comments and lines without a key. */
 GStrv ssh_keys_split(const char *text);
 /* Like ssh_keys_split(), for an option or a form field, where commas also separate keys and
  * names of files. */

@@ -27,7 +27,6 @@ ENCODINGS = {
 # Each gets two keys, one on a line.
 KEY_FILES = ENCODINGS | {
     "spaces": lambda text: text.replace(" ", "  ").replace("\n", " \n\n\t").encode(),
-    "one line": lambda text: text.replace("\n", " ").encode(),
     "RFC 4716": lambda text: "".join(
         f"---- BEGIN SSH2 PUBLIC KEY ----\n{data[:64]}\n{data[64:]}\n---- END SSH2 PUBLIC KEY ----\n"
         for data in key_data(text.splitlines())).encode(),

@@ -90,7 +90,7 @@ static void test_keys_on_one_line(void)
         guint count;
         gboolean valid;
     } rows[] = {
-        {KEY " a@b " KEY " my key " KEY, 3, TRUE},
+        {KEY " a@b " KEY " my key " KEY, 1, FALSE},
         {" ssh-ed25519 \t " DATA "  Doe, John", 1, TRUE},
         {"command=\"echo \\\" " KEY " " KEY "\",no-pty " KEY, 1, TRUE},
         {KEY " # was " KEY, 1, TRUE},
