@@ -1,17 +1,12 @@
 #include "backend/storage/image/checksum.h"
 
+#include "backend/base/each.h"
 #include "backend/base/error.h"
-#include "backend/base/text.h"
 #include "backend/base/text_file.h"
-#include "backend/wire/values/image_name.h"
 
 #include <string.h>
 
 enum { MD5_DIGITS = 32, SHA256_DIGITS = 64, SHA512_DIGITS = 128, LINE_MAX_BYTES = 4096 };
-
-/* Regex of the hash algorithms whose digests have the same length as SHA-2 digests. */
-#define LOOKALIKES                                                                             \
-    "BLAKE|SHA3-|SHA-?512[/_-]|SHA2-512/|WHIRLPOOL|STREEBOG|GOST|SM3|SKEIN|KECCAK"
 
 static gboolean is_hex_digest(const char *word)
 {
@@ -40,114 +35,67 @@ char *storage_checksum_parse(const char *text, GError **error)
 
 /* ---- checksum lists ---- */
 
-typedef struct {
-    char *sum;      /* first SHA-2 checksum on the line, or NULL */
-    gboolean sums;  /* the line has a checksum of any algorithm */
-    gboolean names; /* names a file */
-    size_t fit;     /* how well the line's file name matches the wanted path; 0: no match */
-} Line;
+/* BSD's and OpenSSL's "SHA256 (NAME) = SUM", GNU's "SUM  NAME" or "SUM *NAME", or a sum alone.
+ * GNU calls standard input "-". */
+#define LINE_FORMATS                                                                           \
+    "^(?:(?<algorithm>[\\w/-]+) ?\\((?<name>.+)\\) ?= ?(?<sum>[[:xdigit:]]{32,})"              \
+    "|(?<sum>[[:xdigit:]]{32,})(?:\\s++\\*?+(?:-|(?<name>.+)))?)$"
 
 typedef struct {
-    const char *path;
-    GRegex *field, *lookalike, *label;
-    gboolean foreign; /* the last heading named a non-SHA-2 algorithm (LOOKALIKES) */
-    Line best;
-    char *first;  /* the list's first SHA-2 checksum, or NULL */
-    guint others; /* how many more it has that differ from that */
-} List;
+    char *name; /* "" for a sum alone */
+    char *sum;  /* in lower case; NULL if it is neither SHA-256 nor SHA-512 */
+} Entry;
 
-/* Scores a file name against path: by its length if all of it is a suffix of path, 1 if only
- * the base names match, else 0. */
-static size_t name_match_score(const char *path, const char *written)
+static void entry_clear(gpointer data)
 {
-    g_autofree char *plain = g_uri_unescape_string(written, NULL);
-    g_autofree char *name = g_strdelimit(g_strdup(plain ? plain : written), "\\", '/');
-    g_autofree char *last = g_path_get_basename(name), *wanted = g_path_get_basename(path);
+    Entry *entry = data;
+    g_free(entry->name);
+    g_free(entry->sum);
+}
+
+static char *fetch_group(const GMatchInfo *match, const char *name)
+{
+    char *text = g_match_info_fetch_named(match, name);
+    return text ? text : g_strdup("");
+}
+
+/* Skips other lines, such as comments and a signature's. */
+static GArray *parse_entries(const char *text)
+{
+    g_autoptr(GRegex) formats =
+        g_regex_new(LINE_FORMATS, G_REGEX_RAW | G_REGEX_DUPNAMES, 0, NULL);
+    g_autoptr(GRegex) sha2 = g_regex_new("^(SHA(2?-)?(256|512))?$", G_REGEX_CASELESS, 0, NULL);
+    g_auto(GStrv) lines = g_strsplit_set(text, "\r\n", -1);
+
+    GArray *entries = g_array_new(FALSE, FALSE, sizeof(Entry));
+    g_array_set_clear_func(entries, entry_clear);
+    for (char **line = lines; *line; line++) {
+        g_autoptr(GMatchInfo) match = NULL;
+        if (strlen(*line) >= LINE_MAX_BYTES ||
+            !g_regex_match(formats, g_strstrip(*line), 0, &match))
+            continue;
+
+        g_autofree char *algorithm = fetch_group(match, "algorithm");
+        g_autofree char *sum = fetch_group(match, "sum");
+        Entry entry = {.name = fetch_group(match, "name")};
+        if (is_sha2_length(sum) && g_regex_match(sha2, algorithm, 0, NULL))
+            entry.sum = g_ascii_strdown(sum, -1);
+        g_array_append_val(entries, entry);
+    }
+    return entries;
+}
+
+/* Scores an entry's name against path: by its length if all of it is the end of path, 1 if only
+ * the base names match, else 0. */
+static size_t score_name(const char *path, const char *name)
+{
+    g_autofree char *rooted = g_strconcat("/", path, NULL);
     g_autofree char *end =
         g_strconcat("/", name + (g_str_has_prefix(name, "./") ? 2 : 0), NULL);
-    return g_str_has_suffix(path, end) ? strlen(end) : g_str_equal(last, wanted);
-}
+    if (g_str_has_suffix(rooted, end))
+        return strlen(end);
 
-static Line parse_checksum_line(List *list, const char *text)
-{
-    /* The standard checksum tools' formats have a file name field, which may contain spaces. */
-    g_autoptr(GMatchInfo) match = NULL;
-    g_autofree char *field =
-        g_regex_match(list->field, text, 0, &match) ? g_match_info_fetch(match, 1) : NULL;
-    g_auto(GStrv) words = g_strsplit_set(text, " \t()=*:,;\"'|#", -1);
-    Line line = {.names = field != NULL,
-                 .fit = field ? name_match_score(list->path, field) : 0};
-
-    gboolean foreign = list->foreign;
-    for (char **word = words; *word; word++) {
-        size_t fit = **word && !field ? name_match_score(list->path, *word) : 0;
-        if (is_hex_digest(*word)) {
-            line.sums = TRUE;
-            if (!line.sum && !foreign && is_sha2_length(*word))
-                line.sum = g_ascii_strdown(*word, -1);
-        } else if (fit || image_name_kind(*word, NULL)) {
-            line.names = TRUE;
-            line.fit = MAX(line.fit, fit);
-        } else if (g_regex_match(list->label, *word, 0, NULL)) {
-            foreign = g_regex_match(list->lookalike, *word, 0, NULL);
-        }
-    }
-
-    if (!line.sums)
-        list->foreign = foreign;
-    return line;
-}
-
-/* Keeps the checksum line that best matches the file. On a tie, a usable checksum wins. */
-static void keep_best_checksum_match(List *list, const Line *sum, size_t fit)
-{
-    Line *best = &list->best;
-    if (!fit || fit < best->fit || (fit == best->fit && best->sum))
-        return;
-    g_free(best->sum);
-    *best = (Line){g_strdup(sum->sum), .fit = fit};
-}
-
-static void count_checksum(List *list, const char *sum)
-{
-    if (sum && !list->first)
-        list->first = g_strdup(sum);
-    else if (sum && !g_str_equal(sum, list->first))
-        list->others++;
-}
-
-/* If a checksum file has file names and checksums on separate lines, its first entry determines
- * which of the two comes first. */
-static void find_best_checksum(List *list, char **lines)
-{
-    Line name = {0}, bare = {0};
-    gboolean named = FALSE, sum_first = FALSE;
-
-    for (; *lines; lines++) {
-        Line line = strlen(*lines) < LINE_MAX_BYTES
-                        ? parse_checksum_line(list, g_strstrip(*lines))
-                        : (Line){0};
-        if (line.sums && line.names) {
-            keep_best_checksum_match(list, &line, line.fit);
-        } else if (line.names && sum_first) {
-            keep_best_checksum_match(list, &bare, bare.sums ? line.fit : 0);
-            g_free(bare.sum);
-            bare = (Line){0};
-        } else if (line.names) {
-            name = line;
-        } else if (line.sums && name.names) {
-            keep_best_checksum_match(list, &line, name.fit);
-        } else if (line.sums && !bare.sum) {
-            sum_first = TRUE;
-            bare = (Line){g_strdup(line.sum), TRUE};
-        }
-        named |= line.names;
-        count_checksum(list, line.sum);
-        g_free(line.sum);
-    }
-
-    keep_best_checksum_match(list, &bare, bare.sums && !named);
-    g_free(bare.sum);
+    return g_str_equal(strrchr(rooted, '/'), strrchr(end, '/'));
 }
 
 /* Publishers link FILE and FILE.sha256 to their newest build, whose own name is in the list. */
@@ -161,6 +109,55 @@ static gboolean is_list_of_one_file(const char *list_path, const char *name)
                                 G_REGEX_RAW | G_REGEX_CASELESS, 0);
 }
 
+/* Returns the name under which the list has the file, borrowed; or NULL. */
+static const char *find_listed_name(const GArray *entries, const char *path,
+                                    gboolean is_own_list)
+{
+    const char *best = NULL, *first = NULL;
+    size_t best_score = 0;
+    gboolean has_one_name = TRUE;
+    ARRAY_EACH (const Entry, entry, entries) {
+        const size_t score = score_name(path, entry->name);
+        if (score > best_score) {
+            best = entry->name;
+            best_score = score;
+        }
+
+        if (!first)
+            first = entry->name;
+        has_one_name &= g_str_equal(first, entry->name);
+    }
+
+    if (best)
+        return best;
+    return first && has_one_name && (is_own_list || !*first) ? first : NULL;
+}
+
+/* GNU's format does not name the algorithm, and others have sums as long as SHA-2's. */
+static char *pick_sum(const GArray *entries, const char *listed, const char *name,
+                      GError **error)
+{
+    const char *sum = NULL;
+    ARRAY_EACH (const Entry, entry, entries) {
+        if (!entry->sum || !g_str_equal(entry->name, listed))
+            continue;
+
+        if (!sum)
+            sum = entry->sum;
+        if (strlen(sum) == strlen(entry->sum) && !g_str_equal(sum, entry->sum))
+            return wire_fail_null(
+                error, WIRE_ERROR_PARAMS,
+                "it has different sums of %s: give the right one as the checksum", name);
+    }
+
+    if (!sum)
+        return wire_fail_null(
+            error, WIRE_ERROR_NOT_FOUND,
+            "it has no SHA-256 or SHA-512 sum of %s, only one of another kind, such as MD5",
+            name);
+    return g_strdup(sum);
+}
+
 char *storage_checksum_find_in_sums_file(const char *bytes, gsize size, const char *path,
                                          const char *list_path, GError **error)
 {
@@ -168,31 +165,15 @@ char *storage_checksum_find_in_sums_file(const char *bytes, gsize size, const ch
     if (!text)
         return NULL;
 
+    g_autoptr(GArray) entries = parse_entries(text);
     g_autofree char *name = g_path_get_basename(path);
-    g_auto(GStrv) lines = g_strsplit_set(text, "\r\n", -1);
+    const char *listed = find_listed_name(entries, path, is_list_of_one_file(list_path, name));
+    if (!listed)
+        return wire_fail_null(
+            error, WIRE_ERROR_NOT_FOUND,
+            "it has no sum of %s in a line like 'SUM  FILE' or 'SHA256 (FILE) = "
+            "SUM': give the sum itself as the checksum",
+            name);
 
-    g_autoptr(GRegex) field =
-        g_regex_new("^(?|[\\w/-]+ ?\\((.+)\\) ?= "
-                    "?[[:xdigit:]]{32,}|[[:xdigit:]]{32,}\\s++\\*?+((?!-$).+))$",
-                    G_REGEX_RAW, 0, NULL);
-    g_autoptr(GRegex) lookalike =
-        g_regex_new("^(" LOOKALIKES ")", G_REGEX_RAW | G_REGEX_CASELESS, 0, NULL);
-    g_autoptr(GRegex) label =
-        g_regex_new("^(SHA|" LOOKALIKES ")[\\w/-]*$", G_REGEX_RAW | G_REGEX_CASELESS, 0, NULL);
-
-    g_autofree char *rooted = g_strconcat("/", path, NULL);
-    List list = {rooted, field, lookalike, label};
-    find_best_checksum(&list, lines);
-    g_autofree char *first = list.first;
-    if (list.best.sum)
-        return list.best.sum;
-    if (first && !list.others && !list.best.fit && is_list_of_one_file(list_path, name))
-        return g_steal_pointer(&first);
-
-    return wire_fail_null(
-        error, WIRE_ERROR_NOT_FOUND,
-        list.best.fit
-            ? "it has no SHA-256 or SHA-512 sum of %s, only one of another kind, such as MD5"
-            : "it has no sum of %s",
-        name);
+    return pick_sum(entries, listed, name, error);
 }
