@@ -55,6 +55,8 @@ if build_agent
   install_data('vz-directory', install_dir: get_option('prefix') / 'lib/gantry',
     install_mode: 'rwxr-xr-x')
   install_data('gantry-no-keyctl.seccomp', install_dir: get_option('datadir') / 'lxc/config')
+  install_data('sysctl.conf', rename: '00-gantry.conf',
+    install_dir: get_option('prefix') / 'lib/sysctl.d')
   install_data('gantry.sysusers', rename: 'gantry.conf',
     install_dir: get_option('prefix') / 'lib/sysusers.d')
   foreach unit : ['gantryd.service', 'gantry-api.service', 'gantry-firewall.service',

@@ -329,7 +329,7 @@ KIND(NO_KVM, "no-kvm", NULL, "no KVM", .about = ABOUT_NODE)
 KIND(CLOCK, "clock", NULL, "clock not synchronised", .about = ABOUT_NODE,
      .advice = "run a time service", .command = "apt install chrony", .run_on = HERE)
 KIND(HOST_SETTING, "host-setting", NULL, "setting is not in effect", .about = ABOUT_NODE_OBJECT,
-     .advice = "prepare the host again; to keep a limit, set it in /etc/sysctl.d",
+     .advice = "prepare the host again",
      .command = "gantryd prepare-host", .run_on = HERE)
 KIND(KEY_QUOTA, "key-quota", NULL, "few kernel keys left", .about = ABOUT_NODE_OBJECT,
      .advice = "raise {object} in a file in /etc/sysctl.d, and load that with 'sysctl -p FILE'",

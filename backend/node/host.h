@@ -1,8 +1,8 @@
 /* node/host - what a machine needs for hundreds of guests, beyond Debian's defaults.
  *
- * One table says what gantry-host.service sets at each boot, and what the doctor checks. A
- * limit is only ever raised, and one that the administrator has set in sysctl.d(5) or on the
- * kernel's command line is left alone. Nothing is written outside /proc/sys and /run.
+ * The kernel's limits are in conf/sysctl.conf, which systemd applies. This is the rest: what
+ * gantry-host.service sets at each boot, and the doctor checks. Nothing is written outside
+ * /proc/sys and /run.
  *
  * `root` is put before every path: "" for this machine. All functions block. */
 #pragma once

@@ -61,8 +61,11 @@ def test(lab):
     rpc = lab.start_agent()
     lab.gantry("storage", "add", "local", "dir", "--path", "/var/lib/libvirt/images")
     default = lab.run("sysctl", "-n", "kernel.keys.maxkeys")
-    lab.sh("echo vm.max_map_count=70000 >/etc/sysctl.d/own.conf && sysctl -p /etc/sysctl.d/own.conf")
+    lab.sh("""mkdir -p /run/sysctl.d && cp /opt/gantry/src/conf/sysctl.conf /run/sysctl.d/00-gantry.conf
+        echo vm.max_map_count=70000 >/etc/sysctl.d/10-own.conf
+        /lib/systemd/systemd-sysctl --prefix=kernel.keys --prefix=fs.inotify --prefix=vm.max_map_count""")
     lab.sh("mkdir /run/gantry-host && gantryd prepare-host")
+    lib.same("LXC's value does not win", "65536", lab.run("sysctl", "-n", "fs.inotify.max_user_instances"))
     lib.same("the administrator's value stays", "70000", lab.run("sysctl", "-n", "vm.max_map_count"))
 
     template = make_template(lab)
@@ -74,8 +77,7 @@ def test(lab):
 
     lab.run("sysctl", f"kernel.keys.maxkeys={default}")
     lib.check("with the kernel's own limit, a container cannot", not makes_key(lab, CONTAINERS[0]))
-    lib.same("and the doctor says why", ["host-setting:kernel.keys.maxkeys@node1", QUOTA], complaints(lab))
-    doctor.cured(lab, "host-setting:kernel.keys.maxkeys@node1", default, None)
+    lib.same("and the doctor says why", [QUOTA], complaints(lab))
 
 
 kernel_lab.run(test)

@@ -10,10 +10,7 @@
 
 #include <unistd.h>
 
-#define KEYS    "/proc/sys/kernel/keys/maxkeys"
 #define INOTIFY "/proc/sys/fs/inotify/max_user_instances"
-#define OWN     "/etc/sysctl.d/10-own.conf"
-#define LXC     "/etc/sysctl.d/30-lxc-inotify.conf"
 
 static void put(const char *root, const char *name, const char *text)
 {
@@ -32,26 +29,13 @@ static size_t count_unprepared(const char *root)
 static void test_limits(void)
 {
     static const struct {
-        const char *limit, *before, *after, *file, *text;
-    } cases[] = {
-        {KEYS, "200", "100000\n", OWN,
-         "# kernel.keys.maxkeys = 200\nkernel.keys.maxbytes = 1\n"},
-        {KEYS, "999999", "999999", OWN, ""},
-        {KEYS, "300", "300", OWN, " kernel.keys.maxkeys = 300\n"},
-        {KEYS, "300", "300", OWN, "kernel.keys.max*=300"},
-        {KEYS, "300", "300", OWN, "-kernel/keys/maxkeys=300\n"},
-        {KEYS, "200", "100000\n", "/etc/sysctl.conf", "kernel.keys.maxkeys=300\n"},
-        {KEYS, "300", "300", "/proc/cmdline", "ro sysctl.kernel.keys.maxkeys=300\n"},
-        {KEYS, "200", "100000\n", OWN ".old", "kernel.keys.maxkeys=300\n"},
-        {INOTIFY, "1024", "65536\n", LXC, "fs.inotify.max_user_instances = 1024\n"},
-        {INOTIFY, "2048", "2048", LXC, "fs.inotify.max_user_instances = 2048\n"},
-        {INOTIFY, "1024", "1024", OWN, "fs.inotify.max_user_instances = 1024\n"},
-    };
+        const char *before, *after;
+    } cases[] = {{"1024", "65536\n"}, {"512", "512"}, {"2048", "2048"}, {"999999", "999999"}};
+
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autofree char *root = g_dir_make_tmp("host-XXXXXX", NULL);
         g_assert_nonnull(root);
-        put(root, cases[i].limit, cases[i].before);
-        put(root, cases[i].file, cases[i].text);
+        put(root, INOTIFY, cases[i].before);
 
         /* The other fault is networkd's file. */
         const gboolean stays = g_str_equal(cases[i].before, cases[i].after);
@@ -59,7 +43,7 @@ static void test_limits(void)
         g_assert_true(host_prepare(root, NULL));
         g_assert_cmpuint(count_unprepared(root), ==, 0);
 
-        g_autofree char *value = io_read_text("%s%s", root, cases[i].limit);
+        g_autofree char *value = io_read_text("%s%s", root, INOTIFY);
         g_assert_cmpstr(value, ==, cases[i].after);
         g_assert_true(dir_tree_remove(root, NULL));
     }
