@@ -147,7 +147,7 @@ static void set_message(HttpTransfer *transfer)
         curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request->method);
 
     for (guint i = 0; request->headers && i < request->headers->len; i++)
-        http_transfer_append(transfer, HTTP_LIST_HEADERS, request->headers->pdata[i]);
+        http_transfer_add_header(transfer, request->headers->pdata[i]);
     if (!request->body)
         return;
 
@@ -155,7 +155,7 @@ static void set_message(HttpTransfer *transfer)
     const char *data = g_bytes_get_data(request->body, &size);
     curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)size);
     curl_easy_setopt(curl, CURLOPT_POSTFIELDS, size ? data : "");
-    http_transfer_append(transfer, HTTP_LIST_HEADERS, "Expect:"); /* saves a round trip */
+    http_transfer_add_header(transfer, "Expect:"); /* saves a round trip */
 }
 
 gboolean http_send(const HttpRequest *request, HttpReply *reply, GError **error)

@@ -2,7 +2,6 @@
  *
  * A request to a storage's server has an HttpClient, which keeps its connections and may be
  * used by any number of threads. A request without one is for the web: a download or a webhook.
- * Only those obey root's configuration of curl(1).
  *
  * Calls block. An HTTP status is no error here. Errors are WIRE_ERROR_CANCELLED, _TIMEOUT or
  * _UNAVAILABLE. They give the cause in words, and leave it to the caller to name the server. */
@@ -49,9 +48,6 @@ gint64 http_reply_get_date(const HttpReply *reply, const char *name);
 /* Returns the seconds that the server asks a retry to wait, or 0. */
 gint64 http_reply_get_retry_delay(const HttpReply *reply);
 
-/* For the web. By default, `insecure` in curl's configuration decides. */
-typedef enum { HTTP_VERIFY_DEFAULT, HTTP_VERIFY_ALWAYS, HTTP_VERIFY_NEVER } HttpVerify;
-
 typedef struct {
     HttpClient *client; /* NULL: for the web */
     const char *method; /* NULL: GET, or POST with a body */
@@ -59,7 +55,7 @@ typedef struct {
     const GPtrArray *headers; /* of "Name: value"; may be NULL */
     GBytes *body;             /* may be NULL */
     gboolean follows_redirects, https_only;
-    HttpVerify verify;
+    gboolean insecure; /* for the web: accepts any certificate */
 
     size_t max; /* bytes of the reply's body; 0: it is discarded */
     /* If set, takes the body piece by piece instead. Its error ends the request. */

@@ -34,7 +34,6 @@ static void set_limits(HttpTransfer *transfer)
     const long connect =
         request->connect_seconds ? request->connect_seconds : request->stall_seconds;
 
-    transfer->stall_seconds = request->stall_seconds;
     curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT, connect);
     curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, (long)MAX(request->slowest, 1));
     curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, (long)request->stall_seconds);
@@ -67,10 +66,7 @@ static void set_web_options(HttpTransfer *transfer)
     /* Some sites send a page in place of the file to a client that they do not know. */
     curl_easy_setopt(transfer->curl, CURLOPT_USERAGENT, "curl/" LIBCURL_VERSION);
     set_from_environment(transfer->curl, CURLOPT_CAINFO, "CURL_CA_BUNDLE");
-    http_curlrc_apply(transfer);
-
-    if (request->verify != HTTP_VERIFY_DEFAULT)
-        http_transfer_set_verification(transfer, request->verify == HTTP_VERIFY_ALWAYS);
+    http_transfer_set_verification(transfer, !request->insecure);
 }
 
 void http_transfer_prepare(HttpTransfer *transfer)
@@ -100,19 +96,13 @@ void http_transfer_prepare(HttpTransfer *transfer)
     else
         set_web_options(transfer);
     http_proxy_apply(transfer);
+    http_ca_apply(transfer);
 }
 
-void http_transfer_append(HttpTransfer *transfer, guint list, const char *line)
+void http_transfer_add_header(HttpTransfer *transfer, const char *line)
 {
-    static const CURLoption options[HTTP_LISTS] = {
-        [HTTP_LIST_HEADERS] = CURLOPT_HTTPHEADER,
-        [HTTP_LIST_PROXY_HEADERS] = CURLOPT_PROXYHEADER,
-        [HTTP_LIST_RESOLVE] = CURLOPT_RESOLVE,
-        [HTTP_LIST_CONNECT_TO] = CURLOPT_CONNECT_TO,
-    };
-
-    transfer->lists[list] = curl_slist_append(transfer->lists[list], line);
-    curl_easy_setopt(transfer->curl, options[list], transfer->lists[list]);
+    transfer->headers = curl_slist_append(transfer->headers, line);
+    curl_easy_setopt(transfer->curl, CURLOPT_HTTPHEADER, transfer->headers);
 }
 
 void http_transfer_set_verification(const HttpTransfer *transfer, gboolean verifies)
@@ -124,6 +114,5 @@ void http_transfer_set_verification(const HttpTransfer *transfer, gboolean verif
 void http_transfer_clear(HttpTransfer *transfer)
 {
     g_clear_pointer(&transfer->curl, curl_easy_cleanup);
-    for (guint i = 0; i < HTTP_LISTS; i++)
-        g_clear_pointer(&transfer->lists[i], curl_slist_free_all);
+    g_clear_pointer(&transfer->headers, curl_slist_free_all);
 }

@@ -93,7 +93,7 @@ gboolean http_transfer_fail(HttpTransfer *transfer, CURLcode code, GError **erro
         kind = WIRE_ERROR_TIMEOUT;
         if (get_number(transfer, CURLINFO_REQUEST_SIZE) > 0)
             text_set_printf(&words, "the server has not answered for %u s",
-                            transfer->stall_seconds);
+                            transfer->request->stall_seconds);
     }
 
     if (transfer->route)

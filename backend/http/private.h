@@ -18,20 +18,11 @@ struct HttpClient {
     char *untrusted;           /* the fingerprint of the last certificate that was refused */
 };
 
-enum {
-    HTTP_LIST_HEADERS,
-    HTTP_LIST_PROXY_HEADERS,
-    HTTP_LIST_RESOLVE,
-    HTTP_LIST_CONNECT_TO,
-    HTTP_LISTS
-};
-
 /* A handle, and what it points to while it runs. It must not move. */
 typedef struct {
     const HttpRequest *request;
     CURL *curl;
-    struct curl_slist *lists[HTTP_LISTS];
-    guint stall_seconds;
+    struct curl_slist *headers;
     const char *route; /* for messages: which proxy applies; may be NULL */
     char detail[CURL_ERROR_SIZE];
     HttpFailure failure;
@@ -41,7 +32,7 @@ typedef struct {
 
 /* Sets the options for the request's connection, on a new handle unless there is one. */
 void http_transfer_prepare(HttpTransfer *transfer);
-void http_transfer_append(HttpTransfer *transfer, guint list, const char *line);
+void http_transfer_add_header(HttpTransfer *transfer, const char *line);
 void http_transfer_set_verification(const HttpTransfer *transfer, gboolean verifies);
 void http_transfer_clear(HttpTransfer *transfer);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(HttpTransfer, http_transfer_clear)
@@ -51,13 +42,6 @@ G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(HttpTransfer, http_transfer_clear)
 /* Runs a prepared transfer, if the server's certificate is to be trusted. */
 gboolean http_transfer_run(HttpTransfer *transfer, GError **error);
 
-/* ---- curlrc.c ---- */
-
-/* Returns the last value (g_free) of the option with that long name, or NULL. */
-char *http_curlrc_find(const char *text, const char *name);
-/* Notes the options that it cannot apply in the job's log. */
-void http_curlrc_apply(HttpTransfer *transfer);
-
 /* ---- failure.c ---- */
 
 /* Sets the transfer's failure, and the error. Returns FALSE. */
@@ -66,3 +50,4 @@ gboolean http_transfer_fail(HttpTransfer *transfer, CURLcode code, GError **erro
 /* ---- proxy.c ---- */
 
 void http_proxy_apply(HttpTransfer *transfer);
+void http_ca_apply(const HttpTransfer *transfer);

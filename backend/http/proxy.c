@@ -1,12 +1,15 @@
 #include "backend/http/private.h"
 
 #include <errno.h>
+#include <gnutls/x509.h>
 #include <string.h>
 #include <unistd.h>
 
 /* A line for each setting. It is absent if there is no proxy. */
 #define SETTINGS "/run/gantry-proxy"
 enum { PROXY, EXCEPTIONS, LINES };
+/* The setting http_ca; absent if it is empty. */
+#define AUTHORITIES "/run/gantry-ca.pem"
 
 #define LOGIN "(?:[A-Za-z0-9._~!$&'*+,;=:-]|%[[:xdigit:]]{2})+@"
 #define HOST  "(?:[A-Za-z0-9._-]+|\\[[0-9A-Fa-f:.]+\\])"
@@ -58,19 +61,60 @@ gboolean http_proxy_check_settings(const char *proxy, const char *exceptions, GE
     return check_exceptions(exceptions, error);
 }
 
-gboolean http_proxy_publish(const char *proxy, const char *exceptions, GError **error)
+static gboolean is_list_of_certificates(const char *text)
 {
-    if (!*proxy) {
-        if (unlink(SETTINGS) < 0 && errno != ENOENT)
-            return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot remove " SETTINGS);
+    const gnutls_datum_t data = {(unsigned char *)(gintptr)text, (unsigned)strlen(text)};
+    gnutls_x509_crt_t *certificates = NULL;
+    unsigned count = 0;
+    if (gnutls_x509_crt_list_import2(&certificates, &count, &data, GNUTLS_X509_FMT_PEM, 0) < 0)
+        return FALSE;
+
+    for (unsigned i = 0; i < count; i++)
+        gnutls_x509_crt_deinit(certificates[i]);
+    gnutls_free(certificates);
+    return count > 0;
+}
+
+gboolean http_ca_check_setting(const char *certificates, GError **error)
+{
+    if (!certificates || !*certificates)
+        return TRUE;
+
+    if (strstr(certificates, "PRIVATE KEY"))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "http_ca",
+                               "http_ca has a private key: give only the certificate");
+    if (!is_list_of_certificates(certificates))
+        return wire_fail_field(
+            error, WIRE_ERROR_PARAMS, "http_ca",
+            "http_ca is not a certificate in PEM format: give the file's text, "
+            "as in http_ca=\"$(cat ca.pem)\"");
+    return TRUE;
+}
+
+/* An empty text removes the file. */
+static gboolean publish(const char *path, const char *text, GError **error)
+{
+    if (!*text) {
+        if (unlink(path) < 0 && errno != ENOENT)
+            return wire_fail_errno(error, WIRE_ERROR_STORAGE, "cannot remove %s", path);
         return TRUE;
     }
 
-    g_autofree char *text = g_strjoin("\n", proxy, exceptions, NULL);
-    g_autofree char *before = io_read_text(SETTINGS);
+    g_autofree char *before = io_read_text("%s", path);
     if (g_strcmp0(text, before) == 0)
         return TRUE;
-    return io_replace_path(SETTINGS, text, -1, 0600, error);
+    return io_replace_path(path, text, -1, 0600, error);
+}
+
+gboolean http_proxy_publish(const char *proxy, const char *exceptions, GError **error)
+{
+    g_autofree char *text = g_strjoin("\n", proxy, exceptions, NULL);
+    return publish(SETTINGS, *proxy ? text : "", error);
+}
+
+gboolean http_ca_publish(const char *certificates, GError **error)
+{
+    return publish(AUTHORITIES, certificates, error);
 }
 
 static GStrv read_settings(void)
@@ -83,13 +127,11 @@ static GStrv read_settings(void)
 
 /* ---- for libcurl ---- */
 
-/* Even empty strings override the environment and curl's configuration. */
+/* Even empty strings override the environment. */
 static void set_proxy(CURL *curl, const char *proxy, const char *exceptions)
 {
     curl_easy_setopt(curl, CURLOPT_PROXY, proxy);
     curl_easy_setopt(curl, CURLOPT_NOPROXY, exceptions);
-    curl_easy_setopt(curl, CURLOPT_PROXYTYPE, (long)CURLPROXY_HTTP);
-    curl_easy_setopt(curl, CURLOPT_PROXYUSERPWD, NULL);
 }
 
 void http_proxy_apply(HttpTransfer *transfer)
@@ -108,53 +150,26 @@ void http_proxy_apply(HttpTransfer *transfer)
     }
 }
 
+/* The file takes the place of the node's bundle. The same authorities are in its directory of
+ * certificates, which libcurl searches too. */
+void http_ca_apply(const HttpTransfer *transfer)
+{
+    if (access(AUTHORITIES, R_OK) != 0)
+        return;
+
+    curl_easy_setopt(transfer->curl, CURLOPT_CAINFO, AUTHORITIES);
+    curl_easy_setopt(transfer->curl, CURLOPT_PROXY_CAINFO, AUTHORITIES);
+}
+
 /* ---- for other programs ---- */
-
-static char *build_proxy_url(const char *proxy, const char *login)
-{
-    enum { CURL_PROXY_PORT = 1080 }; /* other programs would take 80 */
-    const char *mark = strstr(proxy, "://");
-    const char *authority = mark ? mark + strlen("://") : proxy;
-    GString *url = mark ? g_string_new_len(proxy, authority - proxy) : g_string_new("http://");
-
-    if (login && !strchr(authority, '@')) {
-        g_string_append_uri_escaped(url, login, ":%", FALSE);
-        g_string_append_c(url, '@');
-    }
-
-    g_string_append_len(url, authority, (gssize)strcspn(authority, "/"));
-    if (!g_regex_match_simple("^https:|:[0-9]+$", url->str, G_REGEX_RAW, 0))
-        g_string_append_printf(url, ":%d", CURL_PROXY_PORT);
-    return g_string_free(url, FALSE);
-}
-
-static GStrv build_variables(const char *url, const char *exceptions)
-{
-    GStrv variables = g_environ_setenv(NULL, "HTTP_PROXY", url, TRUE);
-    variables = g_environ_setenv(variables, "HTTPS_PROXY", url, TRUE);
-    if (exceptions)
-        variables = g_environ_setenv(variables, "NO_PROXY", exceptions, TRUE);
-    return variables;
-}
-
-GStrv http_proxy_variables_from_curlrc(const char *text)
-{
-    g_autofree char *proxy = http_curlrc_find(text, "proxy");
-    if (!proxy || !*proxy)
-        return NULL;
-
-    g_autofree char *login = http_curlrc_find(text, "proxy-user");
-    g_autofree char *exceptions = http_curlrc_find(text, "noproxy");
-    g_autofree char *url = build_proxy_url(proxy, login);
-    return build_variables(url, exceptions);
-}
 
 GStrv http_proxy_get_variables(void)
 {
     g_auto(GStrv) settings = read_settings();
-    if (settings)
-        return build_variables(settings[PROXY], settings[EXCEPTIONS]);
+    if (!settings)
+        return NULL;
 
-    g_autofree char *text = io_read_text(HTTP_CURLRC);
-    return http_proxy_variables_from_curlrc(text);
+    GStrv variables = g_environ_setenv(NULL, "HTTP_PROXY", settings[PROXY], TRUE);
+    variables = g_environ_setenv(variables, "HTTPS_PROXY", settings[PROXY], TRUE);
+    return g_environ_setenv(variables, "NO_PROXY", settings[EXCEPTIONS], TRUE);
 }

@@ -36,6 +36,12 @@ def check(lab):
     lab.sh(RELABEL, version, OLD, node="node2")
     lib.succeeds("a single node's package upgrades from any release", upgrade_package(lab, "0.1.0"))
 
+    lab.run("tee", "/root/.curlrc", input="-sSk\n# cacert = /old\nproxy-user = a:b\n")
+    lib.succeeds("options of curl that decide no route allow it", upgrade_package(lab, "0.5.0"))
+    lab.run("tee", "/root/.curlrc", input="--proxy 127.0.0.1:9\ncacert=/own\n")
+    holds("a proxy and an authority are not lost silently", "lose: cacert proxy.", upgrade_package(lab, "0.5.0").stderr)
+    lab.run("rm", "/root/.curlrc")
+
     must(lab, "cluster create lab")
     same("node2 is old", OLD, run_build(lab, "/srv/local/other"))
     holds("it cannot join", f"node2 runs Gantry {OLD}", ask(lab, "cluster join node2 --yes")[2])

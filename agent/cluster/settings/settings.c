@@ -24,6 +24,7 @@ static const struct {
     {"drain_parallel", NULL, 1}, {"ha_shutdown", "conditional", 0},
     {"ha_lease", NULL, 0},       {"ha_boot_wait", NULL, 300},
     {"http_proxy", "", 0},       {"no_proxy", "", 0},
+    {"http_ca", "", 0},
 };
 
 static json_t *setting_default(guint index)
@@ -80,20 +81,24 @@ gint64 cluster_settings_get_integer(const Store *store, const char *name)
     return 0;
 }
 
-static void publish_proxy(const Store *store)
+static void publish_http_settings(const Store *store)
 {
     g_autoptr(json_t) document = document_read(store, CLUSTER_SETTINGS_PATH, NULL);
     g_autoptr(GError) failure = NULL;
     if (!http_proxy_publish(wire_get_string(document, "http_proxy", ""),
                             wire_get_string(document, "no_proxy", ""), &failure))
         g_message("cannot apply the setting http_proxy: %s", failure->message);
+
+    g_clear_error(&failure);
+    if (!http_ca_publish(wire_get_string(document, "http_ca", ""), &failure))
+        g_message("cannot apply the setting http_ca: %s", failure->message);
 }
 
 static void on_settings_changed(const char *path, const StoreDocument *document,
                                 guint64 revision, gpointer user)
 {
     const Agent *agent = user;
-    publish_proxy(agent->store);
+    publish_http_settings(agent->store);
 
     /* Reload the task settings, including move_link and the nodes' addresses in
      * move_network. */
@@ -146,6 +151,8 @@ StoreTransaction *cluster_settings_build_change(const Store *store, gpointer use
         return wire_fail_field_null(error, WIRE_ERROR_PARAMS, "ha_lease",
                                     "the HA lease must be 5 to 60 seconds");
     if (!http_proxy_check_settings(set.http_proxy, set.no_proxy, error))
+        return NULL;
+    if (!http_ca_check_setting(set.http_ca, error))
         return NULL;
 
     for (guint i = 0; i < G_N_ELEMENTS(defaults); i++) {

@@ -26,10 +26,8 @@ enum {
 
 static HttpRequest build_request(const char *url, gboolean insecure, const Job *job)
 {
-    return (HttpRequest){.url = url,
-                         .follows_redirects = TRUE,
-                         .verify = insecure ? HTTP_VERIFY_NEVER : HTTP_VERIFY_ALWAYS,
-                         .job = job};
+    return (HttpRequest){
+        .url = url, .follows_redirects = TRUE, .insecure = insecure, .job = job};
 }
 
 /* ---- checksums ---- */

@@ -89,6 +89,9 @@ static const WireParameter settings_parameters[] = {
      .help = "the proxy for downloads, webhooks, buckets and backup servers, http://HOST:PORT"},
     {"no_proxy", WIRE_TYPE_STRING, false, 0, 2048, .label = "No proxy for",
      .help = "domains, addresses and subnets that are reached directly, separated by commas"},
+    {"http_ca", WIRE_TYPE_STRING, false, 0, WIRE_STRING_MAX, .label = "HTTPS authorities",
+     .help = "the PEM text of private CAs to trust for downloads, webhooks, buckets and backup "
+             "servers"},
     {"unset", WIRE_TYPE_STRINGS, false, 1, 16, .help = "settings to reset to their defaults"},
     REVISION,
     END_OF_PARAMETERS};

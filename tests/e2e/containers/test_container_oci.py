@@ -45,11 +45,12 @@ def proxies(lab, rpc):
     lab.sh("""echo 127.0.0.1 far.test near.test >>/etc/hosts
         printf '[[registry]]\nlocation = "%s"\ninsecure = true\n' far.test:5001 near.test:5000 \\
             >>/etc/containers/registries.conf""")
-    for what, name, port, proxy in (("through curl's proxy", "far", 5001, REGISTRY),
+    for what, name, port, proxy in (("through the proxy", "far", 5001, REGISTRY),
                                     ("directly if that fails", "near", 5000, "127.0.0.1:5001")):
-        lab.run("tee", "/root/.curlrc", input=f"proxy = {proxy}\n")
+        rpc.call("cluster.settings_set", http_proxy=f"http://{proxy}")
         done(f"an image is fetched {what}", rpc, "guest.create", type="ct", name=name, bridge="none",
              template=f"docker://{name}.test:{port}/web:1")
+    rpc.call("cluster.settings_set", unset=["http_proxy"])
 
 
 def test(lab):

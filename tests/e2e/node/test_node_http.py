@@ -39,15 +39,6 @@ def download(lab, rpc, name, url, **params):
 
 
 @contextlib.contextmanager
-def curlrc(lab, text):
-    lab.run("tee", "/root/.curlrc", input=text)
-    try:
-        yield
-    finally:
-        lab.run("rm", "/root/.curlrc")
-
-
-@contextlib.contextmanager
 def proxy(lab, url):
     lab.gantry("cluster", "settings", f"http_proxy={url}")
     try:
@@ -78,26 +69,36 @@ def cuts(lab):
 def stalls(lab):
     rpc = lab.rpc()
     params = {"url": f"{WEB}/dead/a.raw", "checksum": Sums.first}
-    with curlrc(lab, "speed-time = 10\n"):
-        refused("a download ends when its retry stalls too", "failed", "10 s", rpc, "image.get", image="dead", **params)
+    refused("a download ends when its retry stalls too", "failed", "60 s", rpc, "image.get", image="dead", **params)
     same("the next one completes it", Sums.first, download(lab, rpc, "dead", **params))
 
 
-def curl_configuration(lab):
+def authorities(lab):
     rpc = lab.rpc()
     url = f"{SECURE}/whole/a.raw"
     refused("an unknown authority is refused", "failed", "certificate", rpc, "image.probe", url=url)
     refused("also for SSH keys", "failed", "certificate", rpc, "node.key_add", key=url)
     done("unless the caller accepts it", rpc, "image.probe", url=url, insecure=True)
 
-    with curlrc(lab, "-sSk\n"):
-        refused("curl's `insecure` does not apply to images", "failed", "certificate", rpc, "image.probe", url=url)
-    with curlrc(lab, 'cacert = /run/web/certificate\n-H "X-Site: a b"\n'):
-        same("its authority does", 150_000, result_of(rpc.task("image.probe", url=url))["size"])
-        same("and its header", "a b", requests(lab, "whole/a.raw")[-1].get("X-Site"))
-        refused("a list of keys has a limit", "failed", "64", rpc, "node.key_add", key=url)
-    with curlrc(lab, f"proxy = {WEB}\n"):
-        done("its proxy applies while the cluster has none", rpc, "image.probe", url=f"{CLOSED}/whole/a.raw")
+    certificate = lab.run("cat", "/run/web/certificate")
+    for what, text in (("a path", "/run/web/certificate"), ("a cut certificate", certificate[:200]),
+                       ("a private key", f"{certificate}\n-----BEGIN PRIVATE KEY-----")):
+        same(f"{what} is no authority", "http_ca", rpc.refusal("cluster.settings_set", http_ca=text).field)
+
+    lab.gantry("cluster", "settings", f"http_ca={certificate}")
+    same("the cluster's authority is trusted", 150_000, result_of(rpc.task("image.probe", url=url))["size"])
+    refused("a list of keys has a limit", "failed", "64", rpc, "node.key_add", key=url)
+    rpc.call("cluster.settings_set", unset=["http_ca"])
+    refused("until it is removed", "failed", "certificate", rpc, "image.probe", url=url)
+
+    other = lab.sh("openssl req -x509 -newkey ed25519 -nodes -keyout /dev/null -subj /CN=other 2>/dev/null")
+    rpc.call("cluster.settings_set", http_ca=other)
+    refused("another authority does not help", "failed", "certificate", rpc, "image.probe", url=url)
+    own = "/etc/ssl/certs/" + lab.sh("openssl x509 -in /run/web/certificate -noout -hash").strip() + ".0"
+    lab.run("cp", "/run/web/certificate", own)
+    done("the node's own are trusted beside it", rpc, "image.probe", url=url)
+    lab.run("rm", own)
+    rpc.call("cluster.settings_set", unset=["http_ca"])
 
 
 def pinning(lab):
@@ -119,7 +120,7 @@ def cluster_proxy(lab):
                          ("http_proxy", "http://proxy:70000"), ("no_proxy", "*.example.org")):
         same(f"{field}={value} is refused", field, rpc.refusal("cluster.settings_set", **{field: value}).field)
 
-    with curlrc(lab, f"proxy = {CLOSED}\nnoproxy = *\n"), proxy(lab, WEB.replace("//", "//anna:s3cret%40@")):
+    with proxy(lab, WEB.replace("//", "//anna:s3cret%40@")):
         same("a download takes the cluster's proxy", Sums.first,
              download(lab, rpc, "far", f"{CLOSED}/whole/far.raw", checksum=Sums.first))
         same("with its login", b"anna:s3cret@",
@@ -145,8 +146,7 @@ def backup_server(lab):
     """It listens on the loopback address, so only the proxy finds it under the node's."""
     rpc = lab.rpc()
     settings = backup_servers.Server(lab, "127.0.0.1").settings() | {"storage": "pbs", "server": lab("addr", "node1")}
-    with curlrc(lab, f"proxy = {WEB}\n"):
-        same("curl's proxy does not apply", "unavailable", rpc.refusal("storage.add", **settings).code)
+    same("it cannot be reached directly", "unavailable", rpc.refusal("storage.add", **settings).code)
 
     with proxy(lab, WEB):
         rpc.call("storage.add", **settings)
@@ -172,4 +172,4 @@ def in_console(lab):
         becomes("the console sets the proxy", WEB, lambda: rpc.call("cluster.settings")["settings"]["http_proxy"])
 
 
-lib.run_cases([cuts, stalls, curl_configuration, pinning, cluster_proxy, backup_server, in_console], prepare=prepare)
+lib.run_cases([cuts, stalls, authorities, pinning, cluster_proxy, backup_server, in_console], prepare=prepare)

@@ -447,25 +447,6 @@ static void test_image_names(void)
     }
 }
 
-static void test_proxy(void)
-{
-    static const char *const cases[][3] = {
-        {NULL},
-        {"# proxy = a:1\nproxy-user = u:p\n"},
-        {"proxy = a:1\nproxy = \"\"\n"},
-        {"proxy=http://a:3128/\r\n", "http://a:3128"},
-        {"-sSkxa:8\n-oxb", "http://a:8"},
-        {" -x a\nnoproxy: \"b,.c\"", "http://a:1080", "b,.c"},
-        {"--proxy \"socks5://[::1]:9\"\nproxy-user = \"u:p@\\\"\"",
-         "socks5://u:p%40%22@[::1]:9"},
-    };
-    for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
-        g_auto(GStrv) variables = http_proxy_variables_from_curlrc(cases[i][0]);
-        g_assert_cmpstr(g_environ_getenv(variables, "HTTPS_PROXY"), ==, cases[i][1]);
-        g_assert_cmpstr(g_environ_getenv(variables, "NO_PROXY"), ==, cases[i][2]);
-    }
-}
-
 static void test_rsync_versions(void)
 {
     const char *old = "rsync  version 3.2.7  protocol version 31\n";
@@ -501,7 +482,6 @@ int main(int argc, char **argv)
     g_test_add_func("/storage/image-names", test_image_names);
     g_test_add_func("/storage/pool", test_pool);
     g_test_add_func("/storage/directory", test_directory);
-    g_test_add_func("/storage/proxy", test_proxy);
     g_test_add_func("/storage/rsync-versions", test_rsync_versions);
     g_test_add_func("/storage/libvirt-pools", test_libvirt_pools);
     g_test_add_func("/storage/proxy-exceptions", test_proxy_exceptions);

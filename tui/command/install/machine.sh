@@ -133,12 +133,26 @@ probe_gantry() { # ADMIN
     ! runuser -u "$1" -- timeout 120 gantry -H local -o json whoami </dev/null | grep -q '"role": "admin"' || say role yes
 }
 
+# Releases before 0.6.0 read this file. Only the options' names are shown, since values may be secret.
+# The package's preinst refuses the upgrade for those that are decisive.
+probe_curlrc() {
+    installed=$(version_of gantry-agent)
+    [ -n "$installed" ] && dpkg --compare-versions "$installed" lt 0.6.0~ || return 0
+    options=$(sed -En -e 's/^[[:space:]]*(--)?([[:alpha:]][[:alnum:].-]*).*/\2/p;t' \
+        -e 's/^[[:space:]]*(-[46LSfgknpsv]*[[:alpha:]]?).*/\1/p' /root/.curlrc | sort -u)
+    decisive='cacert|capath|crlfile|pinnedpubkey|interface|resolve|connect-to'
+    [ -e /run/gantry-proxy ] || decisive="$decisive|proxy|noproxy|socks.*|-.*x"
+    printf '%s\n' "$options" | say_each curlrc
+    printf '%s\n' "$options" | grep -xE "$decisive" | say_each curlrc_decisive
+}
+
 probe() {
     read -r admin && read -r wanted_nic || exit
     {
         probe_system
         probe_network "$wanted_nic"
         probe_cluster
+        probe_curlrc
         probe_gantry "${admin:-${SUDO_USER:-}}"
     } 2>/dev/null
     say probed yes

@@ -280,6 +280,32 @@ static void check_release_step(HostInstallPlan *machine)
     }
 }
 
+static char *join_facts(const HostInstallPlan *machine, const char *key)
+{
+    return g_strjoinv(", ", (char **)(gintptr)host_facts_get_values(machine->facts, key));
+}
+
+static void check_curlrc(HostInstallPlan *machine)
+{
+    if (!HAS(machine, "curlrc") || wire_version_is_older(GET(machine, "version")))
+        return;
+
+    g_autofree char *lost = join_facts(machine, "curlrc");
+    plan_warn(machine, "the new release does not read /root/.curlrc, so Gantry loses: %s",
+              lost);
+    if (!HAS(machine, "curlrc_decisive"))
+        return;
+
+    g_autofree char *decisive = join_facts(machine, "curlrc_decisive");
+    plan_add_obstacle(
+        machine,
+        "its downloads would take another route or trust other servers without "
+        "these options of /root/.curlrc: %s. Set a proxy with gantry cluster settings "
+        "http_proxy=URL, add an authority with update-ca-certificates (or as "
+        "http_ca after the upgrade), and comment those lines out",
+        decisive);
+}
+
 static void plan_packages(HostInstallPlan *machine)
 {
     if (HAS(machine, "unpackaged"))
@@ -303,6 +329,7 @@ static void plan_packages(HostInstallPlan *machine)
     check_disk_space(machine);
     add_apt_obstacles(machine);
     check_release_step(machine);
+    check_curlrc(machine);
 
     GString *text = g_string_new(NULL);
     gint64 others = host_facts_get_number(machine->facts, "others");
