@@ -4,6 +4,9 @@
  * sparse file with its descriptor inside. Extents are flat, or sparse in one of three formats
  * (extent.h); one of each layer is open at a time. For streamOptimized, see stream.h.
  *
+ * QEMU does not replace this reader: it finds the files that a descriptor names only in a local
+ * directory, not in an OVA or on another host, and opens no snapshot's or split extent alone.
+ *
  * Every file is opened in the origin of the first, and must be named .vmdk; an extent must be
  * in its descriptor's directory. A layer whose parent was changed after the snapshot is
  * refused. All calls block; errors name the file.
