@@ -266,7 +266,7 @@ static void snapshots_to_rows(const ListPage *page, const json_t *answer, json_t
     for (size_t i = json_array_size(snapshots); i > 0; i--) { /* the newest first */
         json_t *row = list_add_row(rows, json_array_get(snapshots, i - 1));
         const char *state = wire_get_string(row, "state", "");
-        bool memory = wire_get_boolean(row, "memory", text_is_any(state, "running", "paused"));
+        const bool memory = text_is_any(state, "running", "paused", "with memory");
         json_object_set_new(row, "holds", json_string(memory ? "disks, memory" : "disks"));
 
         const SnapshotItem snapshot = snapshot_item(row);
