@@ -72,16 +72,44 @@ static void add_by_sockets_of_parent(GHashTable *found, const LxcProcess *init)
     }
 }
 
-static gboolean search_inits(GError **error)
+/* Returns pid 0 unless the last search found an init that still runs. */
+static LxcProcess recall_init(const char *socket)
+{
+    g_mutex_lock(&inits_lock);
+    const LxcProcess *found = inits ? g_hash_table_lookup(inits, socket) : NULL;
+    const LxcProcess known = found ? *found : (LxcProcess){0};
+    g_mutex_unlock(&inits_lock);
+
+    LxcProcess now;
+    if (!lxc_process_read_stat(known.pid, &now) || now.start_ticks != known.start_ticks)
+        return (LxcProcess){0};
+    return known;
+}
+
+/* Each start of a container causes a search, so it passes over the inits that are known. */
+static gboolean search_inits(const LxcLiveMounts *live, GError **error)
 {
     g_autoptr(GPtrArray) names = directory_list("/proc", error);
     if (!names)
         return FALSE;
 
     GHashTable *found = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
+    g_autoptr(GHashTable) known = g_hash_table_new(NULL, NULL);
+    g_autoptr(GList) sockets = g_hash_table_get_values(live->sockets);
+    for (const GList *socket = sockets; socket; socket = socket->next) {
+        const LxcProcess init = recall_init(socket->data);
+        if (!init.pid)
+            continue;
+
+        g_hash_table_insert(found, g_strdup(socket->data), g_memdup2(&init, sizeof init));
+        g_hash_table_add(known, GINT_TO_POINTER(init.pid));
+    }
+
     PTR_EACH (const char, name, names) {
         const pid_t pid = (pid_t)strtol(name, NULL, 10);
-        if (pid <= 1 || lxc_process_nspid(pid) != 1)
+        if (pid <= 1 || g_hash_table_contains(known, GINT_TO_POINTER(pid)))
+            continue;
+        if (lxc_process_nspid(pid) != 1)
             continue;
 
         LxcProcess init;
@@ -95,20 +123,6 @@ static gboolean search_inits(GError **error)
     return TRUE;
 }
 
-/* Returns 0 unless the last search found an init that still runs. */
-static pid_t recall_init(const char *socket)
-{
-    g_mutex_lock(&inits_lock);
-    const LxcProcess *found = inits ? g_hash_table_lookup(inits, socket) : NULL;
-    const LxcProcess known = found ? *found : (LxcProcess){0};
-    g_mutex_unlock(&inits_lock);
-
-    LxcProcess now;
-    if (!lxc_process_read_stat(known.pid, &now))
-        return 0;
-    return now.start_ticks == known.start_ticks ? known.pid : 0;
-}
-
 /* Returns 0 if the container has no init, and -1 on error. */
 static pid_t find_init(LxcLiveMounts *live, const char *native, GError **error)
 {
@@ -120,14 +134,14 @@ static pid_t find_init(LxcLiveMounts *live, const char *native, GError **error)
     if (!socket)
         return 0;
 
-    const pid_t init = recall_init(socket);
+    const pid_t init = recall_init(socket).pid;
     if (init || live->has_searched)
         return init;
 
-    if (!search_inits(error))
+    if (!search_inits(live, error))
         return -1;
     live->has_searched = TRUE;
-    return recall_init(socket);
+    return recall_init(socket).pid;
 }
 
 /* ---- from a container's mounts to the node's paths ---- */
