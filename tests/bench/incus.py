@@ -2,6 +2,7 @@
 import json
 import os
 import subprocess
+from functools import partial
 from pathlib import Path
 
 from place import HERE, LAB, Place, say
@@ -20,27 +21,29 @@ STEPS = {'create': 'create a Debian container on btrfs', 'launch': 'create and s
 NOTES = {'many': 'their init only sleeps; sessions.max is raised'}
 
 
-def in_cache(recipe: Path) -> str:
-    """What the recipe makes in the lab's cache, as a node sees it."""
-    made = subprocess.run([recipe], check=True, text=True, stdout=subprocess.PIPE).stdout
-    return f'/srv/lab/{Path(made.strip()).name}'
+def run(environment: dict[str, str], *command: object, **options: str) -> str:
+    return subprocess.run(list(map(str, command)), check=True, text=True, env=environment, stdout=subprocess.PIPE,
+                          **options).stdout.strip()
 
 
 def measure(place: Place) -> dict:
     """In a node of its own that is in no cluster, since Incus is in none."""
-    packages, debian = in_cache(HERE / 'incus-packages'), in_cache(LAB.parent / 'debian-guest')
-    lab = ('--name', f'b{os.getpid()}-incus')
+    # Debian and Incus stay in the lab's usual cache: the benchmark's own is new at each run.
+    environment = {**os.environ, 'LAB': f'b{os.getpid()}-incus'}
+    del environment['XDG_CACHE_HOME']
+    lab = partial(run, environment, LAB)
+    packages, debian = (Path('/srv/lab', Path(run(environment, recipe)).name)
+                        for recipe in (HERE / 'incus-packages', LAB.parent / 'debian-guest'))
+
     try:
-        say(place.lab(*lab, 'up', '--apart', '1').strip())
+        say(lab('up', '--apart', 1))
         # Each command is a session, and so is each call of a task.
-        place.lab(*lab, 'run', 'node1', 'tee', '-a', '/etc/gantry/gantryd.yaml',
-                  input=f'sessions:\n  max: {MANY + 64}\n')
-        place.lab(*lab, 'fault', 'hup', 'node1', 'gantryd')
-        return json.loads(place.lab(*lab, 'run', 'node1', '/usr/bin/python3', '-B',
-                                    '/opt/gantry/src/tests/bench/incus_node.py', packages, f'{debian}/debian.tar.zst',
-                                    str(min(place.rounds, ROUNDS)), str(MANY)))
+        lab('run', 'node1', 'tee', '-a', '/etc/gantry/gantryd.yaml', input=f'sessions:\n  max: {MANY + 64}\n')
+        lab('fault', 'hup', 'node1', 'gantryd')
+        return json.loads(lab('run', 'node1', '/usr/bin/python3', '-B', '/opt/gantry/src/tests/bench/incus_node.py',
+                              packages, debian / 'debian.tar.zst', min(place.rounds, ROUNDS), MANY))
     finally:
-        place.lab(*lab, 'down')
+        lab('down')
 
 
 def incus(place: Place) -> list[Row]:

@@ -110,8 +110,8 @@ def finish(process: subprocess.Popen) -> None:
 
 
 def shell(script: str, *words: object) -> None:
-    subprocess.run(['sh', '-ec', script, 'sh', *map(str, words)], check=True, stdin=subprocess.DEVNULL,
-                   stdout=sys.stderr)
+    finish(subprocess.Popen(['sh', '-ec', script, 'sh', *map(str, words)], stdin=subprocess.DEVNULL,
+                            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True))
 
 
 def node_cpu() -> float:
