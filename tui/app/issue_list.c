@@ -1,6 +1,7 @@
 #include "tui/app/issue_list.h"
 
 #include "backend/wire/message.h"
+#include "backend/wire/params/results.h"
 #include "backend/wire/remedy.h"
 #include "tui/app/action/remedy.h"
 #include "tui/app/action/results.h"
@@ -145,7 +146,7 @@ static void run_doctor_on_next_node(const json_t *result, const GError *error, g
     wire_json_unref_and_set(&self->context.findings, findings_merge(answers));
     wire_json_unref_and_set(
         &self->context.accepted,
-        json_incref(json_object_get(json_array_get(answers, 0), "accepted")));
+        json_deep_copy(doctor_check_result(json_array_get(answers, 0)).accepted));
 
     self->checked = monotonic_seconds();
     self->collected = 0;

@@ -4,6 +4,7 @@
 #include "tui/app/console_private.h"
 
 #include "backend/wire/message.h"
+#include "backend/wire/params/results.h"
 #include "tui/app/action/command_line.h"
 #include "tui/app/action/correction.h"
 #include "tui/app/action/search.h"
@@ -562,7 +563,7 @@ static void continue_guest_search_on_next_node(const json_t *result, const GErro
 {
     Palette *palette = user;
     const ModelNode *member = action_choose_node_to_query(palette->model, NULL);
-    const json_t *rows = json_object_get(result, "guests");
+    const json_t *rows = cluster_guests_result(result).guests;
     palette->ask = NULL;
 
     for (size_t i = 0; i < MIN(json_array_size(rows), SHOWN); i++) {
@@ -616,12 +617,12 @@ static void append_remote_guest_search_hits(Palette *palette, GArray *hits, cons
             palette->pause = g_timeout_add(SEARCH_PAUSE, on_typing_paused, palette);
     }
 
-    JSON_EACH (row, palette->found) {
+    WIRE_EACH (cluster_guest_item, row, palette->found) {
         Hit hit = {.id = ID_OBJECT,
                    .object = model_find_object(palette->model,
-                                               (guint)wire_get_integer(row, "teller", 0),
-                                               OBJECT_GUEST, wire_get_string(row, "id", "")),
-                   .found = wire_get_string(row, "match", NULL)};
+                                               (guint)wire_get_integer(row.json, "teller", 0),
+                                               OBJECT_GUEST, row.id),
+                   .found = row.match};
         if (hit.object && hit.found && !has_object_hit(hits, hit.object))
             g_array_append_val(hits, hit);
     }

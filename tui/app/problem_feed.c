@@ -2,6 +2,7 @@
 
 #include "backend/base/each.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/results.h"
 
 enum { DEADLINE = 30000, GATHER = 100 }; /* ms */
 /* Seconds. A failed task expires without notice. */
@@ -31,7 +32,7 @@ static void on_listed(const json_t *result, const GError *error, gpointer user)
     Source *source = user;
     ProblemFeed *feed = source->feed;
     g_autoptr(json_t) before = feed->lists[source->node];
-    json_t *problems = json_deep_copy(json_object_get(result, "problems"));
+    json_t *problems = json_deep_copy(problem_list_result(result).problems);
 
     source->call = NULL;
     feed->lists[source->node] = problems;

@@ -3,6 +3,7 @@
 #include "tui/app/action/action_menu.h"
 
 #include "backend/wire/message.h"
+#include "backend/wire/params/results.h"
 #include "tui/app/action/call.h"
 #include "tui/app/action/search.h"
 #include "tui/app/topics.h"
@@ -406,7 +407,7 @@ static void on_guest_details(const json_t *result, const GError *error, gpointer
 {
     Menu *menu = user;
     menu->query = NULL;
-    menu->is_protected = wire_get_boolean(result, "protection", FALSE);
+    menu->is_protected = guest_show_result(result).protection;
     if (!menu->is_protected || !menu->console->screen)
         return;
 

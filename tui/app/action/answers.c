@@ -2,6 +2,7 @@
 
 #include "backend/wire/message.h"
 #include "backend/wire/params/results.h"
+#include "backend/wire/task.h"
 #include "tui/app/core/core.h"
 #include "tui/app/page/list_page.h"
 #include "tui/app/page/table_dialog.h"
@@ -53,22 +54,23 @@ void console_show_pruned_backups_dialog(Console *console, const json_t *result)
             "':clean up a backup storage'.");
 }
 
-static void show_report(Console *console, const char *title, const json_t *result)
+static void show_report(Console *console, const char *title, WireStrings report)
 {
     g_autoptr(Page) page = page_new(screen_glyphs(console->screen));
-    JSON_EACH (line, json_object_get(result, "report"))
-        page_add_line(page, ROLE_TEXT, json_is_string(line) ? json_string_value(line) : "");
+    STRINGS_EACH (line, report)
+        page_add_line(page, ROLE_TEXT, line);
     list_show_text_dialog(console, title, page);
 }
 
 void console_show_restore_report(Console *console, const json_t *result)
 {
-    show_report(console, "Settings from the backup", result);
+    show_report(console, "Settings from the backup",
+                backup_restore_settings_result(result).report);
 }
 
 void console_show_adoption_report(Console *console, const json_t *result)
 {
-    show_report(console, "Backups of another cluster", result);
+    show_report(console, "Backups of another cluster", backup_adopt_result(result).report);
 }
 
 void console_show_failover_preview(Console *console, const json_t *result)
@@ -79,20 +81,18 @@ void console_show_failover_preview(Console *console, const json_t *result)
                                          {"node", "On"},
                                          {"reason", "Why", LIST_REASON},
                                          {0}};
-    const json_t *node = json_array_get(json_object_get(result, "nodes"), 0);
-    g_autofree char *title =
-        g_strdup_printf("If %s is lost", wire_get_string(node, "node", "?"));
+    const HaPreviewResult preview = ha_preview_result(result);
+    const NodeLossItem loss = node_loss_item(json_array_get(preview.nodes, 0));
+    g_autofree char *title = g_strdup_printf("If %s is lost", WIRE_OR(loss, node, "?"));
     g_autofree char *note =
-        g_strdup_printf("Tolerated: %s. %s", wire_get_string(node, "borne", "unknown"),
-                        wire_get_string(node, "reason", ""));
+        g_strdup_printf("Tolerated: %s. %s", WIRE_OR(loss, borne, "unknown"), loss.reason);
 
-    table_dialog_show(console, title, &(RecordSetup){.columns = columns},
-                      json_object_get(result, "guests"), note);
+    table_dialog_show(console, title, &(RecordSetup){.columns = columns}, preview.guests, note);
 }
 
 void console_confirm_firewall_change(Console *console, const json_t *result)
 {
-    const char *trial = wire_get_string(result, "trial", NULL);
+    const char *trial = firewall_set_result(result).trial;
     if (trial)
         console_begin_action(
             console, action_find("firewall.confirm"),
@@ -105,8 +105,8 @@ void console_show_firewall_verdict(Console *console, const json_t *result)
     g_autofree char *text = firewall_verdict_text(result);
     SPLIT_EACH (line, g_strchomp(text), "\n")
         page_add_line(page, ROLE_TEXT, line);
-    JSON_EACH (remark, json_object_get(result, "remarks"))
-        page_add_line(page, ROLE_WARNING, json_string_value(remark));
+    STRINGS_EACH (remark, result_notes(result).remarks)
+        page_add_line(page, ROLE_WARNING, remark);
 
     list_show_text_dialog(console, "The firewall's verdict", page);
 }

@@ -9,6 +9,7 @@
 #include "backend/base/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/namesakes.h"
+#include "backend/wire/params/results.h"
 #include "backend/wire/reason.h"
 #include "backend/wire/remedy.h"
 #include "backend/wire/task.h"
@@ -143,9 +144,10 @@ static void on_task_end(const json_t *task, const GError *error, gpointer user)
             "the connection was lost while the task ran: check its result in the task list");
         pending_action_keep_as_draft(pending);
     } else if (failed) {
+        const TaskItem ended = task_item(task);
         GError *problem = NULL;
-        wire_error_set_field(&problem, WIRE_ERROR_FAILED, wire_get_string(task, "field", NULL),
-                             "%s", wire_get_string(task, "error", "the task failed"));
+        wire_error_set_field(&problem, WIRE_ERROR_FAILED, task_show_result(task).field, "%s",
+                             WIRE_OR(ended, error, "the task failed"));
         wire_error_take_remedy(&problem, remedy_copy_from(task));
         wire_error_set_reason(&problem, wire_reason_of_task(task));
         reopen_form(pending, problem);
@@ -163,8 +165,9 @@ static void on_task_end_without_form(const json_t *task, const GError *error, gp
         return;
     }
 
+    const TaskItem ended = task_item(task);
     wire_error_set_with_reason(&pending->problem, wire_reason_of_task(task), WIRE_ERROR_FAILED,
-                               NULL, "%s", wire_get_string(task, "error", ""));
+                               NULL, "%s", WIRE_OR(ended, error, ""));
     if (!offer_to_accept(pending))
         pending_action_free(pending);
 }
@@ -184,7 +187,8 @@ static void on_action_reply(const json_t *answer, const GError *error, gpointer 
     PendingAction *pending = user;
     Console *console = pending->console;
     const Action *action = pending->action;
-    const char *task = wire_get_string(answer, "task", NULL);
+    const TaskReply reply = task_reply(answer);
+    const char *task = WIRE_OR(reply, task, NULL);
     bool keeps = json_object_size(pending->typed) > 0 && !(task && action->reports);
 
     pending_action_mark_rpc_done(pending);

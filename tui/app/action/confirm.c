@@ -6,6 +6,7 @@
 
 #include "backend/base/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/results.h"
 #include "backend/wire/task_text.h"
 #include "backend/wire/values/way_back.h"
 #include "tui/app/action/call.h"
@@ -179,10 +180,11 @@ static void on_planning_ended(const json_t *task, const GError *error, gpointer 
         return;
     }
 
+    const TaskItem ended = task_item(task);
     g_autoptr(GError) failure = NULL;
     wire_error_set_with_remedy(&failure, remedy_copy_from(task), WIRE_ERROR_FAILED,
-                               wire_get_string(task, "field", NULL), "%s",
-                               wire_get_string(task, "error", "the plan was cancelled"));
+                               task_show_result(task).field, "%s",
+                               WIRE_OR(ended, error, "the plan was cancelled"));
     on_own_plan(NULL, failure, user);
 }
 

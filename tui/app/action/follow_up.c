@@ -1,6 +1,7 @@
 #include "tui/app/action/follow_up.h"
 
 #include "backend/wire/message.h"
+#include "backend/wire/task.h"
 #include "tui/app/action/pending_action.h"
 
 typedef struct {
@@ -29,11 +30,11 @@ static void on_shown_task_end(const json_t *task, const GError *error, gpointer 
 void follow_up_show_task(Console *console, Cluster *cluster, guint node, const Action *action,
                          const json_t *params, const json_t *answer)
 {
-    const char *task = wire_get_string(answer, "task", NULL);
-    if (!task || !action->shows_task)
+    const TaskReply reply = task_reply(answer);
+    if (!reply.given.task || !action->shows_task)
         return;
 
     const TaskToShow shown = {console, cluster, action, json_deep_copy(params)};
-    (void)cluster_call(cluster, node, "task.wait", json_pack("{s:s}", "task", task), 0,
+    (void)cluster_call(cluster, node, "task.wait", json_pack("{s:s}", "task", reply.task), 0,
                        on_shown_task_end, g_memdup2(&shown, sizeof shown));
 }

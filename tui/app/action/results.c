@@ -2,6 +2,7 @@
 
 #include "backend/base/error_remedy.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/results.h"
 #include "backend/wire/task.h"
 #include "backend/wire/task_text.h"
 #include "backend/wire/values/way_back.h"
@@ -320,21 +321,22 @@ static char *describe_answer(const Result *result, const json_t *answer)
 {
     g_autofree char *outcome = task_text_format_outcome(
         &(TaskTextFacts){result->method, result->name, result->params, answer});
-    if (!json_object_get(answer, "next_runs"))
+    if (!schedule_set_result(answer).next_runs)
         return g_steal_pointer(&outcome);
 
-    const json_t *remark = json_array_get(json_object_get(answer, "remarks"), 0);
-    return g_strjoin(". ", outcome, json_string_value(remark), NULL);
+    const char *remark = wire_strings_get_nth(result_notes(answer).remarks, 0);
+    return g_strjoin(". ", outcome, remark, NULL);
 }
 
 void action_result_record_reply(Result *result, guint node, const char *name,
                                 const json_t *answer, const GError *error)
 {
-    const char *task = wire_get_string(answer, "task", NULL);
+    const TaskReply reply = task_reply(answer);
+    const char *task = WIRE_OR(reply, task, NULL);
     /* Tasks end in any order, so among several, a warning would go to the wrong object. */
     if (!task || result->count == 1)
-        JSON_EACH (warning, json_object_get(answer, "warnings"))
-            add_warning(result, json_string_value(warning));
+        STRINGS_EACH (warning, result_notes(answer).warnings)
+            add_warning(result, warning);
 
     if (task) {
         if (result->names)

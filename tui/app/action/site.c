@@ -3,6 +3,7 @@
 #include "backend/base/error.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/cluster.h"
+#include "backend/wire/params/results.h"
 #include "backend/wire/task.h"
 #include "tui/app/action/call.h"
 #include "tui/app/action/pending_action.h"
@@ -83,7 +84,7 @@ static Table *make_table(const json_t *guests)
 
 static void append_remarks(GString *text, const json_t *result)
 {
-    const json_t *guests = json_object_get(result, "guests");
+    const json_t *guests = cluster_site_recover_result(result).guests;
 
     g_auto(GStrv) obstacles = site_list_remarks(guests, "obstacles");
     for (char **line = obstacles; *line; line++)
@@ -100,11 +101,11 @@ static void append_remarks(GString *text, const json_t *result)
 void site_show_results(Console *console, const json_t *params, const json_t *task)
 {
     const json_t *result = task_result_of(task);
-    const json_t *guests = json_object_get(result, "guests");
+    const json_t *guests = cluster_site_recover_result(result).guests;
     if (!json_array_size(guests))
         return;
 
-    const bool is_drill = g_str_equal(wire_get_string(task, "method", ""), "cluster.site_test");
+    const bool is_drill = g_strcmp0(task_item(task).method, "cluster.site_test") == 0;
     g_autofree char *title =
         g_strdup_printf("%s of %s in %s", is_drill ? "Drill" : "Recovery", get_site(params),
                         console_cluster_display_name(console));

@@ -1,6 +1,7 @@
 #include "tui/app/form/network_form.h"
 
 #include "backend/wire/message.h"
+#include "backend/wire/params/results.h"
 #include "tui/model/parameter.h"
 
 #include <string.h>
@@ -115,13 +116,13 @@ static void parse_option(json_t *now, const char *option)
 
 json_t *network_form_current_values(const json_t *listed, const char *network)
 {
-    JSON_EACH (one, json_object_get(listed, "networks")) {
-        if (strcmp(wire_get_string(one, "name", ""), network) != 0)
+    WIRE_EACH (network_item, one, network_list_result(listed).networks) {
+        if (strcmp(WIRE_OR(one, name, ""), network) != 0)
             continue;
 
-        json_t *now = json_pack("{s:o}", "method",
-                                wire_json_string_new(wire_get_string(one, "method", "")));
-        JSON_EACH (option, json_object_get(one, "options"))
+        json_t *now =
+            json_pack("{s:o}", "method", wire_json_string_new(WIRE_OR(one, method, "")));
+        JSON_EACH (option, one.options)
             parse_option(now, json_string_value(option));
         json_object_set_new(now, NETWORK_FORM_TYPE,
                             json_string(infer_network_type(now, network)));

@@ -433,17 +433,18 @@ static void load_unattached_volumes(PendingAction *pending, const WireParameter 
                                     const json_t *result)
 {
     guint count = 0;
-    JSON_EACH (volume, json_object_get(result, "volumes")) {
-        const char *id = wire_get_string(volume, "volume", "");
-        const json_t *users = json_object_get(volume, "users");
-        if (json_is_string(users) || strstr(id, ":template/") || strstr(id, ":import/") ||
+    WIRE_EACH (volume_item, volume, volume_list_result(result).volumes) {
+        const char *id = volume.volume;
+        if (volume.users || strstr(id, ":template/") || strstr(id, ":import/") ||
             wire_array_has(json_object_get(pending->offers, row->name), id))
             continue;
 
+        /* The struct reads null as it does an absent member. */
+        const bool is_own = json_object_get(volume.json, "users") != NULL;
         if (count++ == 0)
             (void)add_choice(pending, row->name, "", NULL, NULL);
         (void)add_choice(pending, row->name, id, NULL,
-                         g_strdup(users ? "no guest uses it" : "not made by Gantry"));
+                         g_strdup(is_own ? "no guest uses it" : "not made by Gantry"));
     }
 }
 
@@ -457,12 +458,12 @@ static void cache_guest_disks(PendingAction *pending, const WireParameter *row,
 static void load_start_order(PendingAction *pending, const WireParameter *row,
                              const json_t *result)
 {
-    const json_t *detail = json_object_get(result, "detail");
-    if (!pending->subjects && json_is_integer(json_object_get(result, "start_order")))
+    const GuestShowResult guest = guest_show_result(result);
+    if (!pending->subjects && guest.given.start_order)
         (void)json_object_update_missing_new(
             pending->preset,
-            json_pack("{s:O*,s:O*}", "order", json_object_get(detail, "autostart_order"),
-                      "delay", json_object_get(detail, "autostart_delay")));
+            json_pack("{s:O*,s:O*}", "order", json_object_get(guest.detail, "autostart_order"),
+                      "delay", json_object_get(guest.detail, "autostart_delay")));
 }
 
 static void load_boot_devices(PendingAction *pending, const WireParameter *row,
@@ -551,7 +552,7 @@ static void filter_storages_by_content(PendingAction *pending, const WireParamet
     JSON_EACH (choice, json_object_get(pending->offers, row->name)) {
         const char *name = wire_get_string(choice, "value", "");
         const json_t *definition =
-            json_object_get(json_object_get(result, "definitions"), name);
+            json_object_get(storage_list_result(result).definitions, name);
         g_autoptr(GString) taken = g_string_new(NULL);
         guint count = 0;
         for (char **content = wanted; *content; content++)
@@ -677,7 +678,7 @@ static void load_job_storage(PendingAction *pending, const WireParameter *row,
     const char *storage = NULL;
     guint count = 0;
     WIRE_EACH (backup_job_item, job, backup_jobs_result(result).jobs) {
-        if (!wire_array_has(json_object_get(job.json, "covered"), pending->guest.id))
+        if (!wire_strings_contain(job.covered, pending->guest.id))
             continue;
         if (job.storage && WIRE_OR(job, enabled, TRUE) &&
             g_strcmp0(job.storage, storage) != 0) {

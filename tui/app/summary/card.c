@@ -3,6 +3,7 @@
 #include "backend/base/each.h"
 #include "backend/base/text.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/results.h"
 #include "tui/app/issue_list.h"
 #include "tui/app/page/tabbed.h"
 #include "tui/app/summary/guest_details.h"
@@ -263,12 +264,12 @@ static void put_last_change(Pen *pen, const json_t *changes)
         return;
     }
 
-    const double age = fdim(wall_clock_seconds(), wire_get_number(change, "time", 0));
-    const char *user = wire_get_string(change, "user", NULL);
+    const GuestHistoryItem item = guest_history_item(change);
+    const double age = fdim(wall_clock_seconds(), item.time);
     put(pen, ROLE_TEXT, "%s ago", UNITS_DURATION(age));
-    if (user)
-        put(pen, ROLE_TEXT, " by %s", user);
-    put(pen, ROLE_TEXT, ": %s", wire_get_string(change, "text", ""));
+    if (item.user)
+        put(pen, ROLE_TEXT, " by %s", item.user);
+    put(pen, ROLE_TEXT, ": %s", item.text);
 }
 
 /* Shows whole addresses only, and counts the others. */
@@ -424,7 +425,8 @@ static void on_history(const json_t *result, const GError *error, gpointer user)
     if (error)
         return;
 
-    wire_json_unref_and_set(&card->changes, json_incref(json_object_get(result, "history")));
+    wire_json_unref_and_set(&card->changes,
+                            json_deep_copy(guest_history_result(result).history));
     console_queue_redraw(card->console);
 }
 

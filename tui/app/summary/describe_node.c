@@ -1,6 +1,7 @@
 #include "tui/app/summary/describe_node.h"
 
 #include "backend/wire/message.h"
+#include "backend/wire/params/results.h"
 #include "tui/model/units.h"
 
 #include <math.h>
@@ -77,7 +78,7 @@ static void show_filesystem_table(Page *page, const json_t *node)
     TextTable *table = text_table_new(titles);
     page_add_section_heading(page, "File systems");
 
-    JSON_EACH (one, json_object_get(node, "filesystems")) {
+    JSON_EACH (one, node_show_result(node).filesystems) {
         double total = page_json_number_or_nan(one, "total"),
                used = page_json_number_or_nan(one, "used");
         double since = page_json_number_or_nan(one, "silent");
@@ -109,11 +110,11 @@ static void show_software_versions(Page *page, const json_t *node)
     }
 
     g_autofree char *reason = page_format_value(node, "kvm_reason");
-    bool kvm = json_is_true(json_object_get(node, "kvm"));
+    bool kvm = node_item(node).kvm;
     page_add_styled_field(page, kvm ? ROLE_TEXT : ROLE_WARNING, "KVM",
                           kvm ? "available" : reason);
 
-    JSON_EACH (driver, json_object_get(node, "drivers")) {
+    JSON_EACH (driver, node_item(node).drivers) {
         const char *state = wire_get_string(driver, "state", "-");
         const char *cause = wire_get_string(driver, "reason", NULL);
         g_autofree char *since = page_format_json_timestamp(driver, "since");

@@ -1,6 +1,7 @@
 #include "tui/app/summary/guest_details.h"
 
 #include "backend/wire/message.h"
+#include "backend/wire/params/results.h"
 #include "tui/app/core/core.h"
 #include "tui/widget/cell.h"
 
@@ -48,11 +49,11 @@ void guest_details_free(GuestDetails *self)
 /* ---- results ---- */
 
 /* Keys of `newest` include the guest's name: a deleted guest may have had the same number. */
-static void keep_newest_timestamp_per_guest(json_t *newest, const json_t *row, gint64 time)
+static void keep_newest_timestamp_per_guest(json_t *newest, const char *group, const char *name,
+                                            gint64 time)
 {
-    const char *group = wire_get_string(row, "guest", ""), *number = strrchr(group, '/');
-    g_autofree char *key =
-        g_strjoin(" ", number ? number + 1 : group, wire_get_string(row, "name", ""), NULL);
+    const char *number = strrchr(group, '/');
+    g_autofree char *key = g_strjoin(" ", number ? number + 1 : group, name, NULL);
     if (time > wire_get_integer(newest, key, 0))
         wire_set_integer(newest, key, time);
 }
@@ -93,25 +94,24 @@ static void set_timestamp_field_on_guests(const GuestDetails *self, const char *
 static void set_last_backup_times(const GuestDetails *self, const json_t *result)
 {
     g_autoptr(json_t) newest = json_object();
-    JSON_EACH (row, json_object_get(result, "backups"))
-        if (g_str_equal(wire_get_string(row, "state", ""), "good") &&
-            !wire_get_boolean(row, "other_cluster", FALSE))
-            keep_newest_timestamp_per_guest(newest, row, wire_get_integer(row, "time", 0));
-    bool complete = !json_object_get(result, "silent") &&
-                    model_choose_node_to_query(console_inventory(self->console),
-                                               self->subject.node) == self->subject.node;
+    const BackupListResult listed = backup_list_result(result);
+    WIRE_EACH (backup_item, row, listed.backups)
+        if (g_str_equal(row.state, "good") && !row.other_cluster)
+            keep_newest_timestamp_per_guest(newest, row.guest, row.name, row.time);
+    bool complete =
+        !listed.silent && model_choose_node_to_query(console_inventory(self->console),
+                                                     self->subject.node) == self->subject.node;
     set_timestamp_field_on_guests(self, "backup", newest, complete ? 0 : MODEL_UNKNOWN);
 }
 
 static void set_last_replica_times(const GuestDetails *self, const json_t *result)
 {
     g_autoptr(json_t) newest = json_object();
-    JSON_EACH (row, json_object_get(result, "replicas"))
-        if (json_is_number(json_object_get(row, "age")))
+    WIRE_EACH (replica_item, row, replica_list_result(result).replicas)
+        if (row.given.age)
             keep_newest_timestamp_per_guest(
-                newest, row,
-                wire_now_unix_seconds() -
-                    (gint64)CLAMP(wire_get_number(row, "age", 0), 0, G_MAXINT));
+                newest, WIRE_OR(row, guest, ""), WIRE_OR(row, name, ""),
+                wire_now_unix_seconds() - (gint64)CLAMP(row.age, 0, G_MAXINT));
     set_timestamp_field_on_guests(self, "replica", newest, 0);
 }
 
@@ -128,10 +128,10 @@ static void set_guest_fields(const GuestDetails *self, json_t *fields)
 
 static void set_snapshot_count_and_oldest(const GuestDetails *self, const json_t *result)
 {
-    const json_t *snapshots = json_object_get(result, "snapshots");
+    const json_t *snapshots = guest_snapshots_result(result).snapshots;
     double oldest = NAN;
-    JSON_EACH (one, snapshots)
-        oldest = fmin(oldest, wire_get_number(one, "created", NAN));
+    WIRE_EACH (snapshot_item, one, snapshots)
+        oldest = fmin(oldest, one.given.created ? (double)one.created : NAN);
     set_guest_fields(self, json_pack("{s:i,s:f}", "snapshots", (int)json_array_size(snapshots),
                                      "snapshot", isnan(oldest) ? 0 : oldest));
 }
@@ -166,7 +166,7 @@ static void record_guest_of_bridge_ports(const GuestDetails *self, const json_t 
     static const char *const lists[][2] = {{"nics", "target"}, {"networks", "host_interface"}};
     Model *model = console_inventory(self->console);
     for (size_t i = 0; i < G_N_ELEMENTS(lists); i++)
-        JSON_EACH (nic, json_object_get(json_object_get(result, "detail"), lists[i][0])) {
+        JSON_EACH (nic, json_object_get(guest_show_result(result).detail, lists[i][0])) {
             ModelObject *link = model_find_object(model, self->subject.node, OBJECT_LINK,
                                                   wire_get_string(nic, lists[i][1], ""));
             if (link)

@@ -2,6 +2,7 @@
 
 #include "backend/wire/message.h"
 #include "backend/wire/method.h"
+#include "backend/wire/params/results.h"
 #include "backend/wire/reason.h"
 #include "backend/wire/task.h"
 #include "backend/wire/task_text.h"
@@ -187,12 +188,13 @@ static void record_outcome(Sending *sending, const WorkTarget *target, const jso
         action_outcome(json_array_get(action_result(task_result_of(task)).targets, index));
     const PlanObstacle obstacle = plan_obstacle(outcome.error);
 
+    const TaskItem ended = task_item(task);
     g_autoptr(GError) error = NULL;
     if (obstacle.json)
         (void)plan_obstacle_fail(&obstacle, &error);
     else if (!outcome.json)
         wire_error_set(&error, WIRE_ERROR_FAILED, "%s",
-                       wire_get_string(task, "error", "it was cancelled"));
+                       WIRE_OR(ended, error, "it was cancelled"));
     record(sending, target, outcome.result, error);
 }
 
