@@ -131,9 +131,10 @@ RULES = [
          ("agent/guest/reconcile/",)),
     Rule("the parts of HA are passed facts: only its manager sees its entries",
          r'#include "agent/ha/manager/private\.h"', but=("agent/ha/manager/", "agent/ha/methods.c")),
-    Rule("pages, forms and actions use tui/app/core/core.h, not the console's own state",
+    Rule("views, pages, forms and actions use tui/app/core/core.h, not the console's own state",
          r'#include "tui/app/console_private\.h"',
-         tuple(name for name in SOURCES if re.match(r"tui/app/(?!core/)\w+/", name))),
+         tuple(name for name in SOURCES if re.match(r"tui/(view|app/(?!core/)\w+)/", name)),
+         but=("tui/view/cluster/clusters.c",)),  # it switches the cluster
     Rule("nothing includes the emulation of Proxmox VE", r'#include "agent/proxmox/.*', but=("agent/proxmox/",)),
     Rule("guests are managed without knowledge of Proxmox VE's keys",
          r'#include "backend/formats/(pveconf|vzdump)/.*|\b(proxmox_|Proxmox|PROXMOX_)\w+',

@@ -1,6 +1,6 @@
 /* Help: the keys of the previous view on one screen, generated from the action table. Further
  * tabs show the filter syntax and all actions. */
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 
 #include "backend/base/each.h"
 #include "tui/app/page/sections.h"

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "backend/wire/message.h"
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 #include "tui/app/page/list_page.h"
 
 /* Builds a ListSetup.sources array of one ListSource; the arguments initialize its members. */

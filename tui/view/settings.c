@@ -1,5 +1,7 @@
 /* This console's appearance and configuration. Enter changes a setting: keys and commands in
  * the user's editor, the others directly. */
+#include "tui/app/menus.h"
+#include "tui/app/shared_settings.h"
 #include "tui/view/list_view.h"
 
 /* A row of the settings page. Enter runs `action`, or edits the columns of `view`. */

@@ -1,7 +1,7 @@
 /* Pages of read-only text: a guest's definition, and a node's hardware. */
 #include "backend/wire/message.h"
 #include "backend/wire/params/results.h"
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 #include "tui/app/summary/describe_node.h"
 #include "tui/widget/panel.h"
 

@@ -1,7 +1,8 @@
 #include "tui/view/views.h"
 
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 #include "tui/app/page/sections.h"
+#include "tui/app/panes.h"
 
 static const SectionRow rows[] = {
     {SECTION_HOME, "Home", &view_dashboard},

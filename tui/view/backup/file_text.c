@@ -5,7 +5,7 @@
 #include "backend/wire/params/backup.h"
 #include "backend/wire/params/guest.h"
 #include "backend/wire/params/results.h"
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 #include "tui/model/file_query.h"
 #include "tui/model/units.h"
 #include "tui/view/backup/files.h"

@@ -5,7 +5,7 @@
  * mount volumes or start libguestfs as the cursor passes. */
 #include "backend/wire/message.h"
 #include "tui/app/action/call.h"
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 #include "tui/model/file_query.h"
 #include "tui/model/units.h"
 #include "tui/view/backup/file_text.h"

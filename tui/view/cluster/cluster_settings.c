@@ -2,6 +2,7 @@
 #include "tui/view/list_view.h"
 
 #include "backend/wire/params/results.h"
+#include "tui/app/action/run.h"
 #include "tui/view/views.h"
 
 /* Takes each setting's label and help from the parameters of cluster.settings_set. */

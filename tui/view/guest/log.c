@@ -4,7 +4,7 @@
  * and at Enter. */
 #include "backend/wire/message.h"
 #include "backend/wire/params/results.h"
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 #include "tui/view/views.h"
 #include "tui/widget/panel.h"
 

@@ -2,7 +2,7 @@
  * the guests that have a volume on a storage. The nodes are asked in turn. */
 #pragma once
 
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 
 /* The caller sets `console` and `table`, and zeroes the rest. */
 typedef struct {

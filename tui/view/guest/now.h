@@ -2,7 +2,7 @@
  * what happened last. now.c asks and takes keys; now_draw.c draws. Private to these two. */
 #pragma once
 
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 
 enum { NOW_PROBLEMS = 3, NOW_PROCESSES = 6, NOW_ENTRIES = 5 }; /* the most that are shown */
 

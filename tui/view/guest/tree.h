@@ -2,7 +2,7 @@
  * the order and the folds; the cost of a frame depends only on the visible lines. */
 #pragma once
 
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 
 typedef struct {
     Console *console;

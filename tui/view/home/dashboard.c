@@ -1,6 +1,6 @@
 /* The dashboard: the verdict first, then the nodes, storage, protection and load. Tab moves the
  * focus from panel to panel. */
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 
 #include "backend/base/text.h"
 #include "backend/wire/message.h"

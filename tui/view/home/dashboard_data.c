@@ -2,7 +2,7 @@
 
 #include "backend/wire/message.h"
 #include "backend/wire/params/results.h"
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 #include "tui/model/units.h"
 #include "tui/view/storage/storage.h"
 #include "tui/widget/dialog.h"

@@ -2,7 +2,7 @@
 
 #include "backend/base/each.h"
 #include "backend/net/private_bridge.h"
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 #include "tui/widget/panel.h"
 
 #define HIDDEN_STATE "get_started.hidden"

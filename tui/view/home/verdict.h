@@ -2,7 +2,7 @@
  * it hits. The other problems and the news have a line each, and all advice has one. */
 #pragma once
 
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 #include "tui/app/page/list.h"
 
 /* The caller sets `console`, and zeroes the rest. */

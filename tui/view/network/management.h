@@ -2,7 +2,7 @@
  * which handles keys and calls, and management_draw.c. */
 #pragma once
 
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 #include "tui/widget/choices.h"
 #include "tui/widget/dialog.h"
 

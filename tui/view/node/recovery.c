@@ -8,7 +8,7 @@
 #include "backend/wire/recovery_plan.h"
 #include "backend/wire/task.h"
 #include "tui/app/action/call.h"
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 #include "tui/app/issue_list.h"
 #include "tui/model/parameter.h"
 #include "tui/model/units.h"

@@ -2,6 +2,7 @@
  * leads to an existing page or action of the console. */
 #include "tui/view/list_view.h"
 
+#include "tui/app/panes.h"
 #include "tui/view/views.h"
 
 enum { NODE = 1, MEDIUM = 2 };

@@ -6,6 +6,7 @@
 
 #include "backend/net/private_bridge.h"
 #include "backend/wire/params/results.h"
+#include "tui/app/action/run.h"
 #include "tui/view/views.h"
 
 enum { SOURCE_SETUP, SOURCE_NETWORK, SOURCE_DISKS };

@@ -4,7 +4,7 @@
 #include "backend/base/size.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/results.h"
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 
 enum { SOURCE_STATUS, SOURCE_DISKS };
 

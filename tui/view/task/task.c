@@ -1,5 +1,5 @@
 /* One task, with its children and a live view of its log. */
-#include "tui/app/console_private.h"
+#include "tui/app/core/core.h"
 
 #include "backend/wire/message.h"
 #include "backend/wire/params/results.h"
