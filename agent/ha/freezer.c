@@ -50,7 +50,7 @@ static gboolean check_can_freeze_ha(const HaFreezer *freezer, const Agent *agent
         return wire_fail(error, WIRE_ERROR_STATE,
                          "%s is not in a cluster, so it has no high availability to freeze",
                          agent->node);
-    if (!ha_members_check_known(agent, freezer ? freezer->members : NULL, error))
+    if (!ha_members_check_known(agent, freezer->members, error))
         return FALSE;
 
     for (guint i = 0; *(node = ha_members_name_at(freezer->members, i)); i++)

@@ -17,6 +17,6 @@ void ha_freezer_free(HaFreezer *freezer);
 /* Replies to a pending ha.freeze once all nodes have confirmed it, or it has failed. Updates
  * the alarm that HA is frozen. */
 void ha_freezer_poll(HaFreezer *freezer);
-/* Answers ha.freeze. A NULL freezer refuses it, as the members are not known. */
+/* Answer ha.freeze and ha.thaw. */
 void ha_freezer_serve_freeze(HaFreezer *freezer, Request *request);
 void ha_freezer_serve_thaw(Request *request);

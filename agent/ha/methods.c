@@ -414,8 +414,7 @@ static void serve_ha_set(Request *request)
 
 static void serve_ha_freeze(Request *request)
 {
-    const HaManager *manager = request->agent->ha;
-    ha_freezer_serve_freeze(manager ? manager->freezer : NULL, request);
+    ha_freezer_serve_freeze(request->agent->ha->freezer, request);
 }
 
 const HandlerRow handlers_ha[] = {
