@@ -119,15 +119,17 @@ void history_points_set(HistoryPoints *points, int length, int index, float valu
 {
     if (isnan(points->only))
         points->only = value;
-    if (!points->values && !isnan(value) && value != points->only)
-        expand_points(points, length);
 
-    if (points->values)
+    if (!points->known) {
         points->values[index] = value;
-    else if (isnan(value))
+    } else if (isnan(value)) {
         points->known[index / 8] &= (guint8) ~(1 << index % 8);
-    else
+    } else if (value == points->only) {
         points->known[index / 8] |= (guint8)(1 << index % 8);
+    } else {
+        expand_points(points, length);
+        points->values[index] = value;
+    }
 }
 
 static void history_metric_rings_free(gpointer data)
