@@ -64,6 +64,9 @@ GuestPortState guest_port_get_state(const GuestSpec *live, const GuestNicSpec *n
 {
     if (!needs_bridge(live, nic))
         return GUEST_PORT_GOOD;
+    if (link_has_entry(nic->bridge, "brif", nic->tap))
+        return is_link_down(nic->tap) ? GUEST_PORT_DOWN : GUEST_PORT_GOOD;
+
     if (!link_has_entry(nic->tap, NULL, NULL))
         return GUEST_PORT_GONE;
     if (!link_has_entry(nic->tap, "master", NULL))
@@ -78,7 +81,7 @@ GuestPortState guest_port_get_state(const GuestSpec *live, const GuestNicSpec *n
 
 gboolean guest_port_bridge_is_down(const GuestSpec *live, const GuestNicSpec *nic)
 {
-    return needs_bridge(live, nic) && is_linux_bridge(nic->bridge) && is_link_down(nic->bridge);
+    return needs_bridge(live, nic) && is_link_down(nic->bridge) && is_linux_bridge(nic->bridge);
 }
 
 /* Settings of hand-made guests that a spec does not hold, as libvirt and LXC spell them.
