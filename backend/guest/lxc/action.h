@@ -152,6 +152,8 @@ gboolean lxc_rename_recover(const LxcAction *action, char **outcome, GError **er
 
 /* Thaws a frozen container, even if the freeze was interrupted by a kill. */
 gboolean lxc_action_thaw(LxcHandle *handle);
+/* Use it in place of liblxc's freeze(). */
+gboolean lxc_action_freeze(LxcHandle *handle);
 
 /* Sets *error to "container NAME could not be WHAT: REASON", with the reason from this
  * process's liblxc log. Call right after the failure. */

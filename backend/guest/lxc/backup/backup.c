@@ -204,7 +204,7 @@ static gboolean run_while_frozen(BackupRun *run,
     if (!backup->on_pause(backup, TRUE, error) ||
         !guest_backup_write_journal(backup, json_pack("{s:b}", "frozen", 1), error))
         return FALSE;
-    if (!handle->freeze(handle))
+    if (!lxc_action_freeze(handle))
         return lxc_action_fail(handle, "frozen", error);
 
     Pause pause = {handle, job, g_get_monotonic_time()};

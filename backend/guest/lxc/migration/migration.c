@@ -669,7 +669,7 @@ static gboolean run_while_frozen(const GuestSettings *settings, const char *nati
 
     if (!job_save_journal(job, note, error))
         return FALSE;
-    if (!handle->freeze(handle))
+    if (!lxc_action_freeze(handle))
         return lxc_action_fail(handle, "frozen", error);
 
     gboolean ok = still(user, error);
