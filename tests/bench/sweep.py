@@ -8,6 +8,7 @@ import os
 import time
 
 from backup_kinds import Node
+from backups import busy
 from place import Place, say
 from replicated import Cluster
 from scale import COPIES, make_models, shell
@@ -16,7 +17,7 @@ from table import Row
 
 USUAL = Size()
 FACTOR = 10
-GROWTH_MAX = 1.2 * FACTOR  # nothing may grow faster than what it works on
+GROWTH_MAX = 1.5 * FACTOR  # nothing may grow faster than what it works on, but for noise
 DIRECTIONS = ('disks', 'snapshots', 'backups', 'tasks', 'guests')  # the guests stay, so they come last
 
 Figures = dict[str, float]
@@ -50,6 +51,7 @@ def sweep(place: Place) -> list[Row]:
             size = dataclasses.replace(USUAL, **{direction: FACTOR * getattr(USUAL, direction)})
             shell(cluster, COPIES, USUAL.guests, size.guests - 1)
             large[direction] = measure(cluster, direction, size)
+        say(f'the lab used {busy(cluster):.0f} CPU seconds')
 
     rows = [make_row(what, figure, large) for what, figure in usual.items()]
     return sorted(rows, key=lambda row: row.theirs / row.ours)

@@ -99,6 +99,12 @@ def copy_last_row(database: sqlite3.Connection, table: str, count: int, make_id:
     return ids
 
 
+def restart_agent() -> None:
+    """The node's init starts it again."""
+    run(f'''pid=$(pgrep -P 1 -x gantryd -o); kill $pid
+        timeout {PATIENCE} sh -c "while kill -0 $pid || ! gantry guest why web; do sleep 0.2; done"''')
+
+
 @contextlib.contextmanager
 def past_tasks(count: int) -> Iterator[None]:
     """Their identifiers sort before those of all real ones."""
@@ -112,6 +118,8 @@ def past_tasks(count: int) -> Iterator[None]:
     for task in tasks:
         shutil.copytree(STATE / 'tasks' / last, STATE / 'tasks' / task)
 
+    restart_agent()  # it reads the recent tasks only at its start
+    wait_for_count(f'gantry task ls --all --limit {count}', count)
     yield
 
     with database:
