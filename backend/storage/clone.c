@@ -7,6 +7,7 @@
 #include "backend/storage/drivers/files.h"
 #include "backend/storage/filesystem/layer.h"
 #include "backend/storage/handle.h"
+#include "backend/storage/template_cache.h"
 #include "backend/storage/tool.h"
 #include "backend/storage/transfer.h"
 #include "backend/storage/tree/tree.h"
@@ -120,11 +121,31 @@ static gboolean create_from_new_snapshot(const Creation *work, GError **error)
     return copy_snapshot_via_stream(work, error);
 }
 
+/* All clones of a cache have one snapshot: the kernel maps no rbd image whose parent has more
+ * than 510. The first clone takes it, unless another is quicker. */
+static gboolean clone_template_cache(Creation work, GError **error)
+{
+    work.origin.snapshot = TEMPLATE_CACHE_SNAPSHOT;
+    g_autoptr(GError) failure = NULL;
+    if (create_linked_clone(&work, &failure))
+        return TRUE;
+    if (wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
+        return wire_pass(error, &failure);
+
+    g_clear_error(&failure);
+    (void)work.driver->snapshot(work.origin.volume, work.origin.snapshot, work.job, &failure);
+    if (failure && wire_error_code(failure) != WIRE_ERROR_STATE)
+        return wire_pass(error, &failure);
+    return create_linked_clone(&work, error);
+}
+
 /* Copies between volumes of one driver that has begin_linked_clone(). Linked and full copies
  * both start from a snapshot. */
 static gboolean copy_via_driver_snapshot(Creation work, GError **error)
 {
     const VolumeHandle *volume = work.origin.volume;
+    if (work.origin.is_template_cache)
+        return clone_template_cache(work, error);
     if (work.origin.snapshot)
         return copy_snapshot_via_stream(&work, error);
 

@@ -91,7 +91,11 @@ void template_cache_init(TemplateCache *cache, const StorageDriver *driver,
 
     const VolumeSpec own = {name,        STORAGE_TREE, size, .uid = spec->uid, .gid = spec->gid,
                             .reserve = 1};
-    *cache = (TemplateCache){driver, storage, own, name, driver->new_volume_name(&own), -1};
+    *cache =
+        (TemplateCache){driver, storage, own, name, driver->new_volume_name(&own), .lock = -1};
+    if (!size &&
+        storage_driver_check_support(driver, STORAGE_TREE, STORAGE_CAN_RESIZE, FALSE, NULL))
+        cache->limit = spec->size;
 }
 
 void template_cache_clear(TemplateCache *cache)
@@ -141,6 +145,10 @@ static gboolean fill_and_commit(const TemplateCache *cache, TemplateCacheFill fi
 {
     g_auto(VolumeHandle) part = {0};
     if (!cache->driver->begin_create(cache->storage, &cache->spec, &part, error))
+        return FALSE;
+
+    /* An image that is too large must not fill the storage under other guests. */
+    if (cache->limit && !cache->driver->resize(&part, cache->limit, error))
         return FALSE;
     if (!fill(part.address.path, user, error))
         return FALSE;
@@ -260,6 +268,11 @@ gboolean template_cache_delete(const VolumeHandle *cache, GError **error)
     g_auto(Descriptor) lock = lock_cache(&cache->storage, cache->volume, LOCK_EX);
     if (lock < 0)
         return wire_fail_errno(error, WIRE_ERROR_FAILED, "cannot lock %s", cache->volume);
+
+    /* ZFS deletes a volume with clones only if their snapshot is to go with the last. */
+    if (cache->driver->begin_linked_clone &&
+        !cache->driver->snapshot_delete(cache, TEMPLATE_CACHE_SNAPSHOT, error))
+        return FALSE;
     if (!cache->driver->delete_volume(&cache->storage, cache->volume, error))
         return FALSE;
 

@@ -16,6 +16,8 @@
 
 #define TEMPLATE_CACHE_PREFIX  "cache-"
 #define TEMPLATE_CACHE_PATTERN TEMPLATE_CACHE_PREFIX "[a-z0-9-]+-[0-9a-f]{16}"
+/* On a storage whose clones start from a snapshot. */
+#define TEMPLATE_CACHE_SNAPSHOT "gantry:cache"
 
 typedef struct {
     const StorageDriver *driver; /* the one that creates the container's volume */
@@ -23,6 +25,7 @@ typedef struct {
     VolumeSpec spec; /* the cache's */
     char *name;      /* spec.name */
     char *volume;    /* its name in the storage */
+    guint64 limit;   /* that of the container's volume, if the cache is a directory; or 0 */
     int lock;
     VolumeHandle handle;
     StorageOrigin origin; /* for storage_create_volume(), once it is open */

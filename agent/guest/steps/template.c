@@ -2,6 +2,7 @@
 
 #include "agent/storage/private_media.h"
 #include "backend/base/error.h"
+#include "backend/base/text.h"
 #include "backend/guest/spec/root_ops.h"
 
 #include <sys/stat.h>
@@ -54,13 +55,14 @@ static char *identify_template(const Unpacking *work, GError **error)
 static gboolean fill_cache(const char *root, gconstpointer user, GError **error)
 {
     const Unpacking *work = user;
-    if (!work->roots->unpack_for_cache(root, work->template, work->owner, work->job, error))
+    g_autofree char *identity = NULL;
+    if (!work->roots->unpack_for_cache(root, work->template, work->owner, work->job, &identity,
+                                       error))
         return FALSE;
 
-    g_autofree char *identity = identify_template(work, error);
-    if (!identity)
-        return FALSE;
-    if (!g_str_equal(identity, work->identity))
+    if (is_archive(work->template))
+        text_replace_owned(&identity, identify_template(work, NULL));
+    if (g_strcmp0(identity, work->identity) != 0)
         return wire_fail(error, WIRE_ERROR_STATE, "%s has changed meanwhile", work->template);
     return TRUE;
 }

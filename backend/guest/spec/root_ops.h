@@ -25,9 +25,10 @@ typedef struct GuestRootOps {
     /* Returns a new GuestRootImage for docker://REFERENCE, or for the path of an archive. */
     json_t *(*inspect_image)(const char *template, const Job *job, GError **error);
     /* Unpacks any template into an empty directory. GuestDriver.create takes a copy of that as
-     * a root with `is_from_cache`. owner: the node's UID of the container's root user. */
+     * a root with `is_from_cache`. owner: the node's UID of the container's root user. Sets
+     * *digest (g_free) for an OCI image. */
     gboolean (*unpack_for_cache)(const char *root, const char *template, uid_t owner,
-                                 const Job *job, GError **error);
+                                 const Job *job, char **digest, GError **error);
 
     /* Fails with WIRE_ERROR_STATE unless the guest is an application from an OCI image. The
      * functions below take only a spec that has passed. */

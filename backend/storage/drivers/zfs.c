@@ -18,6 +18,7 @@
 #include "backend/storage/drivers/zfs_extents.h"
 #include "backend/storage/handle.h"
 #include "backend/storage/identity.h"
+#include "backend/storage/lock.h"
 #include "backend/storage/stream.h"
 #include "backend/storage/tool.h"
 #include "backend/wire/message.h"
@@ -532,14 +533,25 @@ static gboolean promote_clone_before_delete(const StorageConfig *storage, const 
     return RUN(storage, CHANGE, NULL, error, "promote", heir);
 }
 
+/* Clones inherit from each other, so two deletions at once could each promote the other's. */
+static gboolean destroy_and_keep_clones(const StorageConfig *storage, const char *volume,
+                                        GError **error)
+{
+    g_autofree char *name = g_strconcat("zfs-clones-", storage->name, NULL);
+    g_autoptr(StorageLock) lock = storage_lock_acquire(name, FALSE, error);
+    if (!lock)
+        return FALSE;
+    if (!promote_clone_before_delete(storage, volume, error))
+        return FALSE;
+    return destroy_dataset(storage, volume, error);
+}
+
 static gboolean zfs_delete_volume(const StorageConfig *storage, const char *volume,
                                   GError **error)
 {
     if (!zfs_remove_partial(storage, volume, error))
         return FALSE;
-    if (!promote_clone_before_delete(storage, volume, error))
-        return FALSE;
-    return destroy_dataset(storage, volume, error);
+    return destroy_and_keep_clones(storage, volume, error);
 }
 
 /* ZFS accepts a smaller volsize, and discards the data beyond it. */
@@ -746,9 +758,7 @@ static gboolean zfs_receive(const VolumeHandle *volume, const char *snapshot, co
         if (!remove_refquota(volume, error))
             return FALSE;
     } else {
-        if (!promote_clone_before_delete(&volume->storage, volume->volume, error))
-            return FALSE;
-        if (!destroy_dataset(&volume->storage, volume->volume, error))
+        if (!destroy_and_keep_clones(&volume->storage, volume->volume, error))
             return FALSE;
     }
 

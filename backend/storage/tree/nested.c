@@ -169,7 +169,13 @@ int nested_subvolumes_snapshot(const char *from, const char *to, const Job *job)
     if (target < 0)
         return errno;
 
-    Copy copy = {job};
+    /* A snapshot inherits the limit, of which a full subvolume has nothing left. */
+    Copy copy = {job, .uncommitted = subvolume_get_limit(source) != 0};
+    if (copy.uncommitted)
+        problem = subvolume_set_limit(target, SUBVOLUME_NO_LIMIT);
+    if (problem)
+        return problem;
+
     problem = snapshot_nested(&copy, source, target);
     if (problem || !copy.uncommitted)
         return problem;

@@ -19,6 +19,7 @@ int subvolume_snapshot(int folder, const char *name, int from, gboolean read_onl
 /* Returns ENOTEMPTY if it has nested subvolumes; see nested.h. */
 int subvolume_destroy(int folder, const char *name);
 /* Sets the subvolume's size limit. ENOTCONN: quotas are off. ENOTDIR: a plain directory. */
+#define SUBVOLUME_NO_LIMIT G_MAXUINT64
 int subvolume_set_limit(int subvolume, guint64 bytes);
 guint64 subvolume_get_limit(int subvolume); /* 0: no limit, or not a subvolume */
 

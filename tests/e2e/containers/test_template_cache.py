@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 """test_template_cache.py - a template is unpacked once for each storage that shares blocks."""
+import json
+
 import applications
 import lib
 import tenant_site
@@ -43,6 +45,14 @@ def on_ceph(lab):
     site = open_site(lab)
     site.rpc.call("storage.add", storage="ceph", kind="rbd", pool="rbd")
     site.life("ceph", disk=GIB)
+
+    site.create("one", "ceph", disk=GIB)
+    site.create("two", "ceph", disk=GIB)
+    image = f"{site.caches('ceph')[0].partition(':')[2]}.ext4"
+    snapshots = json.loads(lab.run("rbd", "snap", "ls", "--all", "--format=json", image))
+    same("all clones have one snapshot", 1, len(snapshots))
+    site.delete("one", "two")
+    site.delete_caches("ceph")
     same("Ceph's trash is empty", "", lab.run("rbd", "trash", "ls", "--all"))
 
 
@@ -78,7 +88,13 @@ def at_once(lab):
 
 def owners_and_sizes(lab):
     site = open_site(lab)
+    refused("a template that exceeds the first root", "failed", "", site.rpc, "guest.create",
+            **site.params("tiny", "fast", disk=8 * MIB))
+    same("leaves no cache", [], site.volumes("fast"))
+
     site.create("mapped", "fast", disk=64 * MIB)
+    site.create("free", "fast")
+    same("a root has no limit but its own", 0, site.rpc.call("guest.disks", guest="free")["disks"][0].get("size") or 0)
     site.create("plain", "fast", unprivileged=False)
     owners = [site.inside(name, "/bin/busybox stat -c %u /data") for name in ("mapped", "plain")]
     same("each ID map has its cache", (2, ["0", "0"]), (len(site.caches("fast")), owners))
@@ -90,7 +106,7 @@ def owners_and_sizes(lab):
     refused("a cache cannot be attached", "params", "cache", site.rpc, "guest.disk_attach", guest="plain", volume=cache,
             path="/mnt")
     refused("nor changed", "params", "cache", site.rpc, "volume.resize", volume=cache, size=GIB)
-    site.delete("mapped", "plain")
+    site.delete("mapped", "free", "plain")
     site.delete_caches("fast")
     same("nothing is left", [], site.volumes("fast"))
 

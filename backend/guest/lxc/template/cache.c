@@ -38,7 +38,7 @@ static gboolean write_facts(const char *root, const LxcImage *image, GError **er
 }
 
 gboolean lxc_cache_fill(const char *root, const char *template, uid_t owner, const Job *job,
-                        GError **error)
+                        char **digest, GError **error)
 {
     const LxcSubidRange mapping = {.first = owner, .count = LXC_MAPPED_IDS};
     if (!lxc_image_is_oci(template)) {
@@ -50,7 +50,11 @@ gboolean lxc_cache_fill(const char *root, const char *template, uid_t owner, con
     g_autoptr(LxcImage) image = lxc_image_unpack(root, template, &mapping, job, error);
     if (!image)
         return FALSE;
-    return write_facts(root, image, error);
+    if (!write_facts(root, image, error))
+        return FALSE;
+
+    *digest = g_strdup(image->digest);
+    return TRUE;
 }
 
 /* A storage's limit stops only further writes. */
