@@ -22,9 +22,6 @@ char *wire_text_sanitize(const char *text, gssize length, gboolean lines);
  * their userinfo if it has a password. For records only, never for settings. */
 char *wire_text_hide_url_secrets(const char *text);
 
-/* Converts a text file to UTF-8 (g_free). Also accepts what Windows writes: a byte order mark,
- * UTF-16 or Latin-1. Returns NULL if the data is not text. */
-char *wire_text_to_utf8(const char *bytes, gsize size);
 /* Returns text after its UTF-8 byte order mark, if it has one. */
 const char *text_skip_bom(const char *text);
 
