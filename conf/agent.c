@@ -102,10 +102,11 @@ static const ConfEntry task_entries[] = {
 };
 static const ConfEntry session_entries[] = {
     {"max", CONF_INTEGER, .min = 1, .max = 4096, .fallback = "64",
-     .help = "how many sessions may be open, plus as many again for root; a console's session "
-             "and each of its streams count"},
+     .help =
+         "how many sessions may be open; root has as many again, and 1024 more. A console's "
+         "session and each of its streams count"},
     {"max_per_user", CONF_INTEGER, .min = 1, .max = 4096, .fallback = "32",
-     .help = "how many sessions one Unix user may have open; root is limited only by max"},
+     .help = "how many sessions one Unix user may have open, except root"},
     {"changes", CONF_INTEGER, .min = 1, .max = 100000, .fallback = "200",
      .help = "how many changes per second a Unix user may make to the cluster's store"},
     {"changes_at_once", CONF_INTEGER, .min = 1, .max = 1000000, .fallback = "1000",

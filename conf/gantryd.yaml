@@ -77,7 +77,7 @@ roles:
 #  keep_days: 30
 
 # Sessions open at once, a console's and each of its streams, and how many of
-# them one Unix user may have; root is only held to max. And how many changes of
+# them one Unix user may have; root has 1024 more than max. And how many changes of
 # what the cluster's store holds a user may make a second, and at once.
 #sessions:
 #  max: 64

@@ -238,6 +238,9 @@ static void evict_session_awaiting_hello(Session *session)
     session_close_and_free(session);
 }
 
+/* Each task's process has sessions of root, and so has each command of a script. */
+enum { ROOT_SESSIONS = 1024 };
+
 static gboolean enforce_client_session_limits(const SessionTable *table, uid_t uid,
                                               bool privileged, GError **error)
 {
@@ -253,7 +256,9 @@ static gboolean enforce_client_session_limits(const SessionTable *table, uid_t u
                          "this user has %u sessions open on %s, which is the limit "
                          "(sessions.max_per_user)",
                          config->session_max_per_user, table->agent->node);
-    if (of_class < config->session_max)
+
+    const guint limit = config->session_max + (privileged ? ROOT_SESSIONS : 0);
+    if (of_class < limit)
         return TRUE;
 
     Session *displaced = privileged ? NULL : find_pre_hello_session_to_evict(table, uid);
@@ -263,8 +268,8 @@ static gboolean enforce_client_session_limits(const SessionTable *table, uid_t u
     }
 
     return wire_fail(error, WIRE_ERROR_LIMIT,
-                     "%u sessions are open on %s, which is the limit (sessions.max)",
-                     config->session_max, table->agent->node);
+                     "%u sessions are open on %s, which is the limit (sessions.max)", limit,
+                     table->agent->node);
 }
 
 /* Sends the error and closes the connection. The short message fits any socket buffer. */

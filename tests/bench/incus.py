@@ -18,7 +18,7 @@ STEPS = {'create': 'create a Debian container on btrfs', 'launch': 'create and s
          'exec': 'run a command in it', 'snapshot': 'snapshot it while it runs', 'stop': 'stop it at once',
          'rollback': 'roll it back', 'clone': 'clone it', 'delete': 'delete the clone',
          'many': f'create and start {MANY} at once'}
-NOTES = {'many': 'their init only sleeps; sessions.max is raised'}
+NOTES = {'many': 'their init only sleeps'}
 
 
 def run(environment: dict[str, str], *command: object, **options: str) -> str:
@@ -37,9 +37,6 @@ def measure(place: Place) -> dict:
 
     try:
         say(lab('up', '--apart', 1))
-        # Each command is a session, and so is each call of a task.
-        lab('run', 'node1', 'tee', '-a', '/etc/gantry/gantryd.yaml', input=f'sessions:\n  max: {MANY + 64}\n')
-        lab('fault', 'hup', 'node1', 'gantryd')
         return json.loads(lab('run', 'node1', '/usr/bin/python3', '-B', '/opt/gantry/src/tests/bench/incus_node.py',
                               packages, debian / 'debian.tar.zst', min(place.rounds, ROUNDS), MANY))
     finally:

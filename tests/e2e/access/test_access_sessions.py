@@ -20,7 +20,7 @@ def test(lab):
     lab.agent_restart()
     same("the token's sessions count against the limit for other users", [True] * LIMIT + [False],
          [connects(lab, "viewer", token=token) for _ in range(LIMIT + 1)])
-    check("root still gets a session", connects(lab, "root"))
+    check("root still gets more, for its tasks", all(connects(lab, "root") for _ in range(LIMIT + 1)))
 
 
 lib.run(test)

@@ -149,7 +149,7 @@ def slow_end(slow):
 
 
 def crowd(lab, rpc):
-    for user, limit in (("viewer", 32), ("root", 64)):
+    for user, limit in (("viewer", 32), ("root", 200)):
         before = lab.agent_pid()
         others = lab.popen("run", "node1", "runuser", "-u", user, "--", "python3", "-c", CROWD, "200",
                            stdin=-1, stdout=-1, text=True)
