@@ -186,21 +186,27 @@ static void on_client_connection_accepted(int descriptor, gpointer user)
 }
 
 /* RELEASE_DELAY: seconds from the agent's start until unused memory is released. By then the
- * drivers have listed their guests, and the initial scans of the node are complete. Tasks,
- * requests and the rarer checks leave some more, which goes every RELEASE_EVERY seconds. */
+ * drivers have listed their guests, and the initial scans of the node are complete. Tasks
+ * and requests leave free heap, which is returned every TRIM_EVERY seconds. */
 enum {
     TASKS_TIMEOUT = 2000 /* ms */,
     RELEASE_DELAY = 20,
-    RELEASE_EVERY = 60,
+    TRIM_EVERY = 60,
     DESCRIPTORS = 65536,
     START_AGAIN = 75 /* exit status that makes systemd restart the unit */
 };
+
+static gboolean on_trim_timer(gpointer user)
+{
+    (void)malloc_trim(0);
+    return G_SOURCE_CONTINUE;
+}
 
 static gboolean on_memory_release_timer(gpointer user)
 {
     AgentProcess *run = user;
     process_release_reclaimable_memory();
-    run->release_timer = g_timeout_add_seconds(RELEASE_EVERY, on_memory_release_timer, run);
+    run->release_timer = g_timeout_add_seconds(TRIM_EVERY, on_trim_timer, NULL);
     return G_SOURCE_REMOVE;
 }
 

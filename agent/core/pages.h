@@ -1,4 +1,4 @@
-/* core/pages - releases memory that was only needed for a while, as at startup or for a task.
+/* core/pages - releases memory that was only needed at startup.
  *
  * libvirt, liblxc and their dependencies amount to some seventy libraries, and startup touches
  * most of their code, symbols and constants once: relocations, initialisers, tables. These
