@@ -561,11 +561,14 @@ static void add_cli_command_to_table(GArray *table, Command command)
 /* A method marked as a command in the method table needs no entry here. */
 static void add_commands_for_rpc_methods(GArray *table, const char *noun)
 {
+    const size_t length = strlen(noun);
     for (const WireMethod *method = wire_method_get_all(); method->name; method++) {
-        g_auto(GStrv) halves = g_strsplit(method->name, ".", 2);
-        g_autofree char *verb = g_strdelimit(g_strdup(halves[1] ? halves[1] : ""), "_", '-');
-        if (method->command && strcmp(halves[0], noun) == 0 &&
-            !find_command(commands, noun, verb))
+        if (!method->command || strncmp(method->name, noun, length) != 0 ||
+            method->name[length] != '.')
+            continue;
+
+        g_autofree char *verb = g_strdelimit(g_strdup(method->name + length + 1), "_", '-');
+        if (!find_command(commands, noun, verb))
             add_cli_command_to_table(table, (Command){noun, g_intern_string(verb),
                                                       command_run_method, method->name});
     }
