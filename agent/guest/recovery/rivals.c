@@ -147,6 +147,9 @@ static void add_twins(const GuestTable *table, const GuestContender *contender,
 
     JSON_EACH (item, guest_writers_find(writers, contender->writer.native)) {
         const int number = (int)json_integer_value(item);
+        if (number == guest_number_in_id(contender->id))
+            continue;
+
         const GuestWriter other = guest_writers_get(writers, number);
         if (g_strcmp0(other.native, contender->writer.native) != 0)
             continue;
