@@ -10,6 +10,7 @@
 #include <linux/openat2.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -220,5 +221,12 @@ int nested_subvolumes_destroy(const char *path)
         return ENOTDIR;
 
     g_autofree char *name = g_path_get_basename(path);
-    return destroy_with_nested(folder, name, 0);
+    const int problem = destroy_with_nested(folder, name, 0);
+
+    /* The space comes back when btrfs's cleaner wakes, after up to half a minute. A sync wakes
+     * it, but takes too long for each deletion. */
+    struct statvfs space;
+    if (!problem && fstatvfs(folder, &space) == 0 && space.f_bavail < space.f_blocks / 10)
+        (void)ioctl(folder, BTRFS_IOC_SYNC);
+    return problem;
 }

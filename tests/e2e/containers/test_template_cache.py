@@ -75,6 +75,18 @@ def space(lab):
     site.delete("one")
 
 
+def full_storage(lab):
+    def free():
+        return int(lab.sh("df -B1 --output=avail /srv/btrfs | tail -n 1"))
+
+    site = open_site(lab)
+    lab.sh("fallocate -l $1 /srv/btrfs/filler; sync -f /srv/btrfs", free() - DATA * 2 // 3)
+    refused("a template that does not fit is refused", "failed", "space", site.rpc, "guest.create",
+            **site.params("big", "fast"))
+    same("and leaves nothing", "", lab.run("ls", "-A", "/srv/btrfs/rootdir"))
+    lab.sh("rm /srv/btrfs/filler; sync -f /srv/btrfs")
+
+
 def at_once(lab):
     site = open_site(lab)
     names = [f"many{number}" for number in range(5)]
@@ -193,4 +205,4 @@ def kills(lab):
 
 
 lib.run_cases([on_btrfs, in_directories, in_image_files, on_ceph, space, at_once, owners_and_sizes, tenants,
-               of_applications, expiry, kills], prepare=prepare)
+               of_applications, expiry, full_storage, kills], prepare=prepare)
