@@ -76,15 +76,16 @@ def space(lab):
 
 
 def full_storage(lab):
-    def free():
-        return int(lab.sh("df -B1 --output=avail /srv/btrfs | tail -n 1"))
-
     site = open_site(lab)
-    lab.sh("fallocate -l $1 /srv/btrfs/filler; sync -f /srv/btrfs", free() - DATA * 2 // 3)
+    lab.sh("""set -e; cd /srv/local; truncate -s 160M small.img; mkfs.btrfs -q small.img
+        mount -m -o loop small.img /srv/small; truncate -s 200M huge; cp $1 huge.tar; tar rf huge.tar ./huge""",
+           TEMPLATE)
+    site.rpc.call("storage.add", storage="small", kind="btrfs", path="/srv/small")
     refused("a template that does not fit is refused", "failed", "space", site.rpc, "guest.create",
-            **site.params("big", "fast"))
-    same("and leaves nothing", "", lab.run("ls", "-A", "/srv/btrfs/rootdir"))
-    lab.sh("rm /srv/btrfs/filler; sync -f /srv/btrfs")
+            **site.params("huge", "small", template="/srv/local/huge.tar"))
+    same("and leaves nothing", "", lab.run("ls", "-A", "/srv/small/rootdir"))
+    site.create("fits", "small")
+    site.delete("fits")
 
 
 def at_once(lab):
