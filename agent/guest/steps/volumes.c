@@ -183,14 +183,17 @@ static char *find_free_name(const StorageDriver *driver, const StorageConfig *st
         if (volume_has_owner_record(volumes->catalog, whole) ||
             is_name_referenced(volumes, own, driver, storage->name, spec))
             continue;
-        if (is_name_in_index(volumes, driver, storage, &spec))
-            continue;
 
         g_autoptr(GError) failure = NULL;
-        if (storage_check_new_name_unused(driver, storage, &spec, &failure))
-            return g_steal_pointer(&name);
-        if (!g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_STATE))
+        if (!storage_check_new_name_unused(driver, storage, &spec, &failure)) {
+            if (g_error_matches(failure, WIRE_ERROR, WIRE_ERROR_STATE))
+                continue;
             return wire_pass_null(error, &failure);
+        }
+
+        /* Last, since it asks the agent. */
+        if (!is_name_in_index(volumes, driver, storage, &spec))
+            return g_steal_pointer(&name);
     }
     return wire_fail_null(error, WIRE_ERROR_LIMIT,
                           "storage %s has %d volumes named %s-%s already, which is the limit",
