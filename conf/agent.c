@@ -103,7 +103,7 @@ static const ConfEntry task_entries[] = {
 static const ConfEntry session_entries[] = {
     {"max", CONF_INTEGER, .min = 1, .max = 4096, .fallback = "64",
      .help =
-         "how many sessions may be open; root has as many again, and 1024 more. A console's "
+         "how many sessions may be open; root has as many again, and 1024 more; a console's "
          "session and each of its streams count"},
     {"max_per_user", CONF_INTEGER, .min = 1, .max = 4096, .fallback = "32",
      .help = "how many sessions one Unix user may have open, except root"},

@@ -54,7 +54,7 @@ typedef struct {
     guint task_patient;   /* concurrent tasks that wait for guests */
     guint task_keep_days; /* how long ended tasks are kept */
     guint session_max;
-    guint session_max_per_user; /* root is limited only by session_max */
+    guint session_max_per_user; /* except root */
     guint session_changes;      /* store changes per second and user */
     guint session_changes_at_once;
     ConfLogLevel log_level;

@@ -24,7 +24,7 @@
  *   token/USER/NAME                            session/tokens.h
  *   ha/guest/NUMBER                            ha/guest.h
  *   ha/away/NAME                               ha/away.h
- *   ha/return/NAME                             ha/away_drain.c
+ *   ha/return/NAME                             ha/manager/away_drain.c
  *   ha/pair, ha/hold/NAME                      ha/alone.h
  *   ha/node/NAME                               ha/maintenance.h
  *   ha/rules                                   ha/placement/rules.h

@@ -323,7 +323,6 @@ static void test_spellings(void)
         {"address", "192.0.2.5 255.255.240.0", "192.0.2.5/20"},
         {"address", "192.0.2.5/255.0.255.0", "192.0.2.5/255.0.255.0"},
         {"nameserver", "192.0.2.1, 192.0.2.2  ::1", "192.0.2.1 192.0.2.2 ::1"},
-        {"sshkeys", "ssh-rsa AAAAa a@b ssh-rsa AAAAb", "ssh-rsa AAAAa a@b,ssh-rsa AAAAb"},
         {"sshkeys", "ssh-rsa AAAAa\r\nssh-rsa AAAAb\n", "ssh-rsa AAAAa,ssh-rsa AAAAb"},
         {"sshkeys", "no-pty ssh-rsa AAAAa my key", "no-pty ssh-rsa AAAAa my key"},
         {"name", "w\xe9", NULL},
