@@ -1,5 +1,6 @@
 #include "backend/backup/stream.h"
 
+#include "backend/backup/chunk_cache.h"
 #include "backend/base/error.h"
 
 #include <string.h>
@@ -180,6 +181,7 @@ enum { AHEAD_CHUNKS = 12, AHEAD_BYTES = 64 << 20 };
 
 /* A chunk that is read ahead. Its thread owns data and failure until it is joined. */
 typedef struct {
+    ChunkCache *shared;
     BackupSession *session;
     const ChunkDigest *digest;
     guint position;
@@ -192,7 +194,8 @@ typedef struct {
 struct ChunkReader {
     BackupSession *session;
     const BackupIndex *index;
-    guint8 *data; /* the cached chunk's data, or NULL */
+    ChunkCache *shared; /* may be NULL */
+    guint8 *data;       /* the cached chunk's data, or NULL */
     guint position;
     guint64 start, length; /* the cached chunk's place in the stream */
     size_t capacity;
@@ -207,8 +210,8 @@ static gpointer run_fetch(gpointer data)
 {
     Fetch *fetch = data;
     fetch->data = g_malloc(fetch->length);
-    if (!backup_chunk_read(fetch->session, fetch->digest, fetch->data, fetch->length,
-                           &fetch->failure))
+    if (!chunk_cache_read(fetch->shared, fetch->session, fetch->digest, fetch->data,
+                          fetch->length, &fetch->failure))
         g_clear_pointer(&fetch->data, g_free);
     return NULL;
 }
@@ -250,6 +253,11 @@ void chunk_reader_free(ChunkReader *reader)
     drop_fetches_before(reader, G_MAXUINT);
     g_free(reader->data);
     g_free(reader);
+}
+
+void chunk_reader_set_cache(ChunkReader *reader, ChunkCache *cache)
+{
+    reader->shared = cache;
 }
 
 guint64 chunk_reader_size(const ChunkReader *reader)
@@ -307,7 +315,8 @@ static void start_fetches(ChunkReader *reader)
             continue;
 
         g_autofree Fetch *fetch = g_new(Fetch, 1);
-        *fetch = (Fetch){.session = reader->session,
+        *fetch = (Fetch){.shared = reader->shared,
+                         .session = reader->session,
                          .digest = backup_index_digest_at(reader->index, reader->next),
                          .position = reader->next,
                          .length = length};
@@ -367,8 +376,8 @@ static gboolean load_chunk(ChunkReader *reader, guint position, GError **error)
     }
 
     reader->position = position;
-    if (backup_chunk_read(reader->session, backup_index_digest_at(index, position),
-                          reader->data, length, error))
+    if (chunk_cache_read(reader->shared, reader->session,
+                         backup_index_digest_at(index, position), reader->data, length, error))
         return TRUE;
 
     g_clear_pointer(&reader->data, g_free);

@@ -21,6 +21,7 @@ if build_agent
     ['backup/backup_audit', [backup]],
     ['backup/backup_format', [backup]],
     ['backup/backup_key', [backup]],
+    ['backup/chunk_cache', [backup]],
     ['backup/s3_address', [s3]],
     ['backup/sha256', [backup]],
     ['backup/backup_kills', [backup]],

@@ -20,9 +20,12 @@
 #include "backend/wire/params/guest.h"
 #include "backend/wire/remedy.h"
 
+#include <errno.h>
+#include <poll.h>
 #include <string.h>
 
 enum { LIST_SECONDS = 55, FRAME_HEAD = 4, BUFFER = 1 << 16, WARNINGS_MAX = 20 };
+enum { STAY_MS = 1000 };
 
 /* ---- writing the reply ---- */
 
@@ -193,26 +196,57 @@ static gboolean serve_present_files(const FilesWork *work, int data, GError **er
     return is_done;
 }
 
+static gboolean serve_backup(const FilesWork *work, ChunkCache *cache, int data, GError **error)
+{
+    g_auto(OpenedBackup) backup = {0};
+    g_autoptr(GError) failure = NULL;
+    if (files_open_backup_for_browsing(&backup, work, &failure) &&
+        guest_driver_of(backup.source->spec->kind)->volume_format != STORAGE_TREE) {
+        if (libguestfs_helper_forward_request(work, backup.store->label, data, &failure))
+            return TRUE;
+    } else if (!failure) {
+        g_autoptr(BackupBrowser) files =
+            backup_browser_open_container(backup.source, cache, &failure);
+        if (files)
+            return files_serve_backup_list_or_get(files, work, data, error);
+    }
+
+    (void)files_write_end_frame_and_result(data, NULL, failure);
+    return wire_pass(error, &failure);
+}
+
+static json_t *await_next_work(int data)
+{
+    if (poll(&(struct pollfd){data, POLLIN}, 1, STAY_MS) <= 0)
+        return NULL;
+
+    g_autofree char *line = io_read_line(data, WIRE_MESSAGE_MAX);
+    return line ? json_loads(line, 0, NULL) : NULL;
+}
+
+/* Each failure is in its reply. */
+static void serve_backups_in_turn(const FilesWork *first, int data)
+{
+    g_autoptr(ChunkCache) cache = chunk_cache_new();
+    (void)serve_backup(first, cache, data, NULL);
+
+    for (json_t *json; (json = await_next_work(data)); json_decref(json)) {
+        const FilesWork work = files_work(json);
+        chunk_cache_drop_unused(cache);
+        (void)serve_backup(&work, cache, data, NULL);
+    }
+}
+
 gboolean files_serve_backup_download(const json_t *json, int data, GError **error)
 {
     const FilesWork work = files_work(json);
     if (work.driver)
         return serve_present_files(&work, data, error);
+    if (!work.stays)
+        return serve_backup(&work, NULL, data, error);
 
-    g_auto(OpenedBackup) backup = {0};
-    g_autoptr(GError) failure = NULL;
-    if (files_open_backup_for_browsing(&backup, &work, &failure) &&
-        guest_driver_of(backup.source->spec->kind)->volume_format != STORAGE_TREE) {
-        if (libguestfs_helper_forward_request(&work, backup.store->label, data, &failure))
-            return TRUE;
-    } else if (!failure) {
-        g_autoptr(BackupBrowser) files = backup_browser_open_container(backup.source, &failure);
-        if (files)
-            return files_serve_backup_list_or_get(files, &work, data, error);
-    }
-
-    (void)files_write_end_frame_and_result(data, NULL, failure);
-    return wire_pass(error, &failure);
+    serve_backups_in_turn(&work, data);
+    return TRUE;
 }
 
 /* ---- in the agent ---- */
@@ -220,13 +254,15 @@ gboolean files_serve_backup_download(const json_t *json, int data, GError **erro
 static json_t *build_worker_params(const Request *request, bool get)
 {
     g_autoptr(json_t) catalog = storage_catalog_build(request->agent);
-    return files_work_json(&(FilesWork){.get = get,
-                                        .given.get = true,
-                                        .read = request->row->data != NULL,
-                                        .params = request->params,
-                                        .catalog = catalog,
-                                        .node = request->agent->node,
-                                        .state = request->agent->config->state});
+    return files_work_json(
+        &(FilesWork){.get = get,
+                     .given.get = true,
+                     .read = request->row->data != NULL,
+                     .stays = !get && backup_files_params(request->params).once,
+                     .params = request->params,
+                     .catalog = catalog,
+                     .node = request->agent->node,
+                     .state = request->agent->config->state});
 }
 
 static void serve_backup_file_download(Request *request)
@@ -243,26 +279,139 @@ static void serve_backup_file_download(Request *request)
     request_reply_with_result(request, json_pack("{s:s}", "stream", stream));
 }
 
-static gpointer list_backup_files_in_helper(gpointer work, GError **error)
+/* A `gantryd stream` process that answers the agent. */
+typedef struct {
+    Helper *helper;
+    int socket;
+    char *group; /* of the backups that it may be given, with their storage */
+} Reader;
+
+/* That of the last request that `stays`. It may have exited. */
+static Reader *idle_reader;
+
+static char *name_group(const FilesWork *work)
+{
+    const BackupFilesParams params = backup_files_params(work->params);
+    g_autofree char *group = g_path_get_dirname(WIRE_OR(params, backup, ""));
+    return g_strconcat(WIRE_OR(params, storage, ""), ":", group, NULL);
+}
+
+static Reader *start_reader(const FilesWork *work, GError **error)
 {
     int ends[2];
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
         return wire_fail_errno_null(error, WIRE_ERROR_FAILED, "cannot create a socket");
 
     g_auto(Descriptor) from = ends[0];
-    g_autoptr(Helper) helper = helper_process_start(
-        (HelperCall){"stream", NULL, json_pack("{s:O}", "upload", work), ends[1]}, error);
+    Helper *helper = helper_process_start(
+        (HelperCall){"stream", NULL, json_pack("{s:O}", "upload", work->json), ends[1]}, error);
     if (!helper)
         return NULL;
 
     socket_set_timeout(from, LIST_SECONDS);
-    g_autoptr(GString) text = io_read_to_end(from, WIRE_MESSAGE_MAX);
-    helper_process_kill(helper);
-    (void)helper_process_wait_exit(helper, -1);
-    if (!text)
+    const Reader reader = {helper, g_steal_fd(&from), name_group(work)};
+    return g_memdup2(&reader, sizeof reader);
+}
+
+/* An idle reader exits by itself. It may hang on another storage than the caller's, so the wait
+ * is short. reader may be NULL. */
+static void release_reader(Reader *reader)
+{
+    if (!reader)
+        return;
+
+    io_close(&reader->socket);
+    (void)helper_process_wait_exit(reader->helper, STAY_MS);
+    helper_process_free(reader->helper);
+    g_free(reader->group);
+    g_free(reader);
+}
+
+/* Gives it time to close and unmount what it has opened. */
+static void stop_reader(Reader *reader, int seconds)
+{
+    io_close(&reader->socket);
+    (void)helper_process_wait_exit(reader->helper, seconds * 1000);
+
+    helper_process_kill(reader->helper);
+    (void)helper_process_wait_exit(reader->helper, -1);
+    release_reader(reader);
+}
+
+/* Returns the reply's line (g_free), or NULL with errno set. */
+static char *receive_reply(const Reader *reader)
+{
+    char head[FRAME_HEAD];
+    if (!io_read_all(reader->socket, head, sizeof head))
+        return NULL;
+    return io_read_line(reader->socket, WIRE_MESSAGE_MAX);
+}
+
+/* Returns the result that the reader owes, and keeps or stops the reader. *has_died is set if
+ * it has gone without a reply. */
+static json_t *finish_request(Reader *reader, const FilesWork *work, gboolean *has_died,
+                              GError **error)
+{
+    g_autofree char *line = receive_reply(reader);
+    if (!line) {
+        *has_died = errno != EAGAIN;
+        stop_reader(reader, 0);
+        if (*has_died)
+            return helper_process_parse_reply(NULL, "backup", error);
         return wire_fail_null(error, WIRE_ERROR_TIMEOUT,
                               "the files could not be read within %d s", LIST_SECONDS);
-    return helper_process_parse_reply(text->str + MIN(text->len, FRAME_HEAD), "backup", error);
+    }
+
+    /* A process that has met a damaged backup gets no other. */
+    g_autoptr(GError) failure = NULL;
+    json_t *result = helper_process_parse_reply(line, "backup", &failure);
+    if (work->stays && (result || wire_error_code(failure) == WIRE_ERROR_NOT_FOUND))
+        release_reader(g_atomic_pointer_exchange(&idle_reader, reader));
+    else
+        stop_reader(reader, LIST_SECONDS);
+
+    if (!result)
+        return wire_pass_null(error, &failure);
+    return result;
+}
+
+/* Returns the idle reader if it may have this request, and has been sent it. */
+static Reader *ask_idle_reader(const FilesWork *work)
+{
+    Reader *reader = work->stays ? g_atomic_pointer_exchange(&idle_reader, NULL) : NULL;
+    if (!reader)
+        return NULL;
+
+    g_autofree char *group = name_group(work);
+    if (!g_str_equal(reader->group, group)) {
+        release_reader(reader);
+        return NULL;
+    }
+
+    /* If it has exited, the reply is missing too. */
+    (void)io_send_line(reader->socket, json_dumps(work->json, WIRE_DUMP));
+    return reader;
+}
+
+static gpointer list_backup_files_in_helper(gpointer json, GError **error)
+{
+    const FilesWork work = files_work(json);
+    gboolean has_died = FALSE;
+
+    Reader *reader = ask_idle_reader(&work);
+    if (reader) {
+        g_autoptr(GError) failure = NULL;
+        json_t *result = finish_request(reader, &work, &has_died, &failure);
+        if (result)
+            return result;
+        if (!has_died)
+            return wire_pass_null(error, &failure);
+    }
+
+    reader = start_reader(&work, error);
+    if (!reader)
+        return NULL;
+    return finish_request(reader, &work, &has_died, error);
 }
 
 static void serve_backup_files_list(Request *request)

@@ -8,7 +8,11 @@
  *      a length of 0; one line with a JSON-RPC response or error
  *
  * So the reader can tell a complete file from a broken connection. For a VM, the reply comes
- * from the appliance process (appliance.h) and is relayed unchanged. */
+ * from the appliance process (appliance.h) and is relayed unchanged.
+ *
+ * A search asks one backup after another. So the process of a request that `stays` then reads
+ * further requests from its descriptor, a line each, until none comes for a second. The agent
+ * sends it only those for the same group of backups on the same storage. */
 #pragma once
 
 #include "agent/guest/inventory/guests.h"
@@ -21,6 +25,7 @@
 #define FILES_WORK(X)                                                                          \
     X(BOOLEAN, get)                                                                            \
     X(BOOLEAN, read)                                                                           \
+    X(BOOLEAN, stays)                                                                          \
     X(BOOLEAN, as_tar)                                                                         \
     X(JSON, params)                                                                            \
     X(JSON, catalog)                                                                           \

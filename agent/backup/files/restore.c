@@ -218,7 +218,7 @@ static BackupBrowser *open_backup(const TaskRequest *request, OpenedBackup *open
         !backup_trust_check_signature(opened->store, params.backup, source->is_signed, error))
         return NULL;
     if (guest_driver_of(source->spec->kind)->volume_format == STORAGE_TREE)
-        return backup_browser_open_container(source, error);
+        return backup_browser_open_container(source, NULL, error);
     return libguestfs_helper_open_browser(&work, opened->store->label, job);
 }
 

@@ -12,6 +12,7 @@
  */
 #pragma once
 
+#include "backend/backup/chunk_cache.h"
 #include "backend/guest/backup/source.h"
 
 #include <sys/types.h>
@@ -70,8 +71,10 @@ struct BackupBrowser {
     const BackupBrowserOps *ops;
 };
 
-/* The source is from backup_open_as_guest_source(), and must outlive the result. */
-BackupBrowser *backup_browser_open_container(const RestoreSource *source, GError **error);
+/* The source is from backup_open_as_guest_source(), and must outlive the result, as must the
+ * cache, which may be NULL. */
+BackupBrowser *backup_browser_open_container(const RestoreSource *source, ChunkCache *cache,
+                                             GError **error);
 /* Boots the libguestfs appliance, which takes seconds or minutes. `sockets` is the path prefix
  * for its sockets, in a private directory. WIRE_ERROR_UNAVAILABLE names the missing package. */
 BackupBrowser *backup_browser_open_vm(const RestoreSource *source, const char *sockets,

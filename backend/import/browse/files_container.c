@@ -24,6 +24,7 @@ typedef struct {
     const RestoreSource *source;
     GPtrArray *volumes; /* the root first */
     TarWriter tar;      /* used only for the container's UID and GID range */
+    ChunkCache *cache;
 } Files;
 
 /* The result of a path lookup. */
@@ -410,11 +411,16 @@ static gboolean add_volume(Files *files, const GuestDiskSpec *disk, GError **err
 
     if (!backup_source_open_pxar_readers(files->source, disk, &volume->tree, error))
         return FALSE;
+
+    chunk_reader_set_cache(volume->tree.metadata, files->cache);
+    if (volume->tree.payload)
+        chunk_reader_set_cache(volume->tree.payload, files->cache);
     archive_reader_defer_payload_checks(volume->tree.reader);
     return TRUE;
 }
 
-BackupBrowser *backup_browser_open_container(const RestoreSource *source, GError **error)
+BackupBrowser *backup_browser_open_container(const RestoreSource *source, ChunkCache *cache,
+                                             GError **error)
 {
     static const BackupBrowserOps operations = {list_path_in_backup, stat_path_in_backup,
                                                 find_in_backup, extract_from_backup,
@@ -429,7 +435,8 @@ BackupBrowser *backup_browser_open_container(const RestoreSource *source, GError
                               source->name);
 
     Files *files = g_new(Files, 1);
-    *files = (Files){{&operations}, source, g_ptr_array_new_with_free_func(volume_free)};
+    *files = (Files){
+        {&operations}, source, g_ptr_array_new_with_free_func(volume_free), .cache = cache};
     g_autoptr(BackupBrowser) base = &files->base;
     if (!add_volume(files, root, error))
         return NULL;
