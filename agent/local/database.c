@@ -1,5 +1,6 @@
 #include "agent/local/database.h"
 
+#include "agent/local/task_brief.h"
 #include "backend/wire/method.h"
 #include "backend/wire/quote.h"
 
@@ -568,6 +569,19 @@ void local_task_list(Local *local, const char *before, guint limit, LocalTasks d
                 SELECT_TASKS " FROM task WHERE ?1 IS NULL OR id < ?1"
                              "  ORDER BY id DESC LIMIT ?2",
                 before, limit, done, user);
+}
+
+/* Most of a row's cost is in parsing its JSON. The text of a key may also be in a value. */
+void local_task_list_brief(Local *local, guint limit, LocalTasks done, gpointer user)
+{
+    query_tasks(local,
+                "SELECT id, method, object, name, native, owner, uid,"
+                "  iif(instr(params, 'api_label'), params, NULL), boot, state, created,"
+                "  started, ended, error, code, field, iif(error IS NULL, NULL, result),"
+                "  unrecovered, (SELECT caller FROM task_caller"
+                "    WHERE task = id AND instr(caller, 'dry_run'))"
+                " FROM task ORDER BY id DESC LIMIT ?2",
+                NULL, limit, done, user);
 }
 
 void local_task_find(Local *local, const char *id, LocalTasks done, gpointer user)

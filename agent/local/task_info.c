@@ -1,5 +1,6 @@
 #include "agent/local/task_info.h"
 
+#include "agent/local/task_brief.h"
 #include "agent/local/task_reason.h"
 #include "backend/wire/method.h"
 #include "backend/wire/reason.h"
@@ -173,6 +174,32 @@ static json_t *result_without_reason(const TaskInfo *info)
     g_autoptr(json_t) rest = json_copy(info->result);
     (void)json_object_del(rest, TASK_REASON_MEMBER);
     return json_object_size(rest) ? g_steal_pointer(&rest) : json_null();
+}
+
+json_t *task_info_brief_json(const TaskInfo *info)
+{
+    const char *label = task_labelled(info->params).api_label;
+
+    json_t *object = json_object();
+    wire_set_string(object, "id", info->id);
+    wire_set_string(object, "method", info->method);
+    wire_set_string(object, "object", info->object);
+    wire_set_string(object, "owner", info->owner);
+    wire_set_string(object, "state", task_state_name(info->state));
+    if (label)
+        wire_set_string(object, "label", label);
+    if (info->created > 0)
+        json_object_set_new(object, "created", json_real(info->created));
+    if (info->ended > 0)
+        json_object_set_new(object, "ended", json_real(info->ended));
+
+    if (info->error) {
+        wire_set_string(object, "error", info->error);
+        wire_set_string(object, "reason", wire_reason_name(task_info_reason(info)));
+    }
+    if (task_info_is_partial(info))
+        wire_set_boolean(object, "partial", true);
+    return object;
 }
 
 json_t *task_info_json(const TaskInfo *info, gboolean full)

@@ -1,11 +1,22 @@
 /* task.*: list, show, cancel and wait for tasks, and read their logs. */
 #include "agent/agent.h"
+#include "agent/local/task_brief.h"
 #include "agent/rpc/handlers.h"
 #include "agent/task/manager.h"
 #include "backend/base/error.h"
 #include "backend/wire/params/task.h"
 
 enum { LIST_DEFAULT = 200 };
+
+static json_t *describe_listed_task(const TaskManager *manager, const TaskInfo *info,
+                                    bool brief)
+{
+    /* The manager shows a task as running until its end is recorded. */
+    const bool is_ending = task_info_has_ended(info) && !task_manager_has_ended(manager, info);
+    if (brief && !is_ending)
+        return task_info_brief_json(info);
+    return task_manager_task_json(manager, info, FALSE);
+}
 
 static void on_tasks_listed(GPtrArray *tasks, const GError *error, gpointer user)
 {
@@ -15,11 +26,12 @@ static void on_tasks_listed(GPtrArray *tasks, const GError *error, gpointer user
         return;
     }
 
+    const bool brief = task_list_params(request->params).brief;
     json_t *list = json_array();
     PTR_EACH (const TaskInfo, info, tasks)
         if (!task_info_is_dry_run(info))
             json_array_append_new(list,
-                                  task_manager_task_json(request->agent->tasks, info, FALSE));
+                                  describe_listed_task(request->agent->tasks, info, brief));
     request_reply_with_result(request, json_pack("{s:o}", "tasks", list));
 }
 
@@ -31,10 +43,12 @@ static void serve_task_list(Request *request)
     const TaskEngine *engine = task_manager_get_engine(request->agent->tasks);
     g_autoptr(GPtrArray) tasks = task_engine_list(engine, limit);
 
-    if (tasks->len < limit && task_engine_may_have_forgotten(engine))
-        local_task_list(request->agent->local, NULL, limit, on_tasks_listed, request);
-    else
+    if (tasks->len >= limit || !task_engine_may_have_forgotten(engine))
         on_tasks_listed(tasks, NULL, request);
+    else if (params.brief)
+        local_task_list_brief(request->agent->local, limit, on_tasks_listed, request);
+    else
+        local_task_list(request->agent->local, NULL, limit, on_tasks_listed, request);
 }
 
 static void reply_with_task(Request *request, const TaskInfo *info)

@@ -1,11 +1,14 @@
 /* Tasks: /nodes/{node}/tasks, and /cluster/tasks. */
+#include "backend/wire/params/task.h"
 #include "agent/proxmox/routes/route.h"
 #include "agent/proxmox/routes/upid.h"
+#include "backend/base/error.h"
+#include "backend/base/error_reason.h"
 #include "backend/wire/reason.h"
 
 #include <string.h>
 
-enum { LOG_PIECE = 65536, LINES_MAX = 50000, PAGE_ITEMS = 50 };
+enum { LOG_PIECE = 65536, LINES_MAX = 50000, PAGE_ITEMS = 50, TASKS_MAX = 10000 };
 
 static gboolean has_task_ended(const json_t *task)
 {
@@ -144,13 +147,35 @@ static gboolean matches_status_filter(const ProxmoxCall *call, const char *statu
     return !call->args.given.statusfilter;
 }
 
-static gboolean matches_filter(const ProxmoxCall *call, const json_t *task, PveTask listed)
+/* Returns the task as lists have it, or NULL. running is the status of one that has not ended,
+ * or NULL for none. */
+static json_t *build_row(const json_t *task, const char *running)
 {
-    const char *source = WIRE_OR(call->args, source, "archive"), *type = call->args.typefilter;
+    json_t *made = upid_fields(task);
+    if (!made)
+        return NULL;
+
+    if (has_task_ended(task)) {
+        wire_set_integer(made, "endtime", task_item(task).ended);
+        json_object_set_new(made, "status", exit_status_in_proxmox_wording(task));
+    } else if (running) {
+        json_object_set_new(made, "status", json_string(running));
+    }
+    return made;
+}
+
+static gboolean has_row_filter(const ProxmoxCall *call)
+{
+    return call->args.typefilter || call->args.vmid || call->args.errors ||
+           call->args.given.statusfilter || *call->args.userfilter || call->args.since ||
+           call->args.given.until;
+}
+
+static gboolean matches_row_filter(const ProxmoxCall *call, PveTask listed)
+{
+    const char *type = call->args.typefilter;
     g_autofree char *vmid = g_strdup_printf("%d", (int)call->args.vmid);
 
-    if (strcmp(source, "all") != 0 && (strcmp(source, "active") == 0) == has_task_ended(task))
-        return FALSE;
     if (type && g_strcmp0(type, listed.type) != 0)
         return FALSE;
     if (call->args.vmid && g_strcmp0(vmid, listed.id) != 0)
@@ -162,54 +187,83 @@ static gboolean matches_filter(const ProxmoxCall *call, const json_t *task, PveT
            listed.starttime <= WIRE_OR(call->args, until, G_MAXINT64);
 }
 
-static double end_time(const TaskItem *task)
+static gboolean matches_filter(const ProxmoxCall *call, const json_t *task)
 {
-    return has_task_ended(task->json) ? task->ended : G_MAXDOUBLE;
+    const char *source = WIRE_OR(call->args, source, "archive");
+    if (strcmp(source, "all") != 0 && (strcmp(source, "active") == 0) == has_task_ended(task))
+        return FALSE;
+    if (!has_row_filter(call))
+        return TRUE;
+
+    g_autoptr(json_t) row = build_row(task, "RUNNING");
+    return row && matches_row_filter(call, pve_task(row));
 }
+
+typedef struct {
+    json_t *task;
+    double end;
+} SortedTask;
 
 /* As in Proxmox VE, running tasks come first, and then the last to end. So a backup job
  * precedes the tasks of its guests, and monitors that read one row get the result of the whole
  * run. */
 static int compare_last_ended_first(gconstpointer a, gconstpointer b)
 {
-    const double one = end_time(a), other = end_time(b);
+    const double one = ((const SortedTask *)a)->end, other = ((const SortedTask *)b)->end;
     return (one < other) - (one > other);
 }
 
-static void append_tasks(const ProxmoxCall *call, const json_t *tasks, const char *running,
-                         json_t *list)
+/* Returns a new array of the tasks that the call lists, in its order. */
+static json_t *select_tasks(const ProxmoxCall *call, const json_t *tasks)
 {
-    g_autoptr(GArray) sorted = g_array_new(FALSE, FALSE, sizeof(TaskItem));
-    WIRE_EACH (task_item, task, tasks)
-        g_array_append_val(sorted, task);
+    g_autoptr(GArray) sorted = g_array_new(FALSE, FALSE, sizeof(SortedTask));
+    JSON_EACH (task, tasks) {
+        const double ended = json_number_value(json_object_get(task, "ended"));
+        const SortedTask one = {task, has_task_ended(task) ? ended : G_MAXDOUBLE};
+        if (!call->node || matches_filter(call, task))
+            g_array_append_val(sorted, one);
+    }
     g_array_sort(sorted, compare_last_ended_first);
 
-    ARRAY_EACH (const TaskItem, task, sorted) {
-        g_autoptr(json_t) made = upid_fields(task->json);
-        if (!made)
-            continue;
+    json_t *selected = json_array();
+    ARRAY_EACH (const SortedTask, one, sorted)
+        json_array_append(selected, one->task);
+    return selected;
+}
 
-        if (has_task_ended(task->json)) {
-            wire_set_integer(made, "endtime", task->ended);
-            json_object_set_new(made, "status", exit_status_in_proxmox_wording(task->json));
-        } else if (running) {
-            json_object_set_new(made, "status", json_string(running));
-        }
-
-        if (!call->node || matches_filter(call, task->json, pve_task(made)))
-            json_array_append(list, made);
+static void append_rows(const json_t *tasks, const char *running, json_t *list)
+{
+    JSON_EACH (task, tasks) {
+        json_t *row = build_row(task, running);
+        if (row)
+            json_array_append_new(list, row);
     }
+}
+
+static json_t *fetch_tasks(const ProxmoxCall *call, bool brief, GError **error)
+{
+    const TaskListParams params = {.limit = TASKS_MAX, .brief = brief};
+    return proxmox_rpc_get_result_field(call, "task.list", task_list_params_json(&params),
+                                        "tasks", error);
 }
 
 static json_t *list_tasks(const ProxmoxCall *call, GError **error)
 {
-    g_autoptr(json_t) found = proxmox_rpc_get_result_field(
-        call, "task.list", json_pack("{s:i}", "limit", 10000), "tasks", error);
-    g_autoptr(json_t) all = json_array();
+    g_autoptr(GError) failure = NULL;
+    g_autoptr(json_t) found = fetch_tasks(call, true, &failure);
+    if (failure && wire_error_reason(failure) != WIRE_REASON_UNKNOWN_PARAMETER)
+        return wire_pass_null(error, &failure);
+
+    if (failure) /* a node of 0.5.0 */
+        found = fetch_tasks(call, false, error);
     if (!found)
         return NULL;
-    append_tasks(call, found, "RUNNING", all);
-    return proxmox_paginate(call, all, PAGE_ITEMS);
+
+    g_autoptr(json_t) selected = select_tasks(call, found);
+    g_autoptr(json_t) page = proxmox_paginate(call, selected, PAGE_ITEMS);
+    json_t *made = json_array();
+    append_rows(page, "RUNNING", made);
+    return made;
 }
 
 json_t *proxmox_list_cluster_tasks(const ProxmoxCall *call, GError **error)
@@ -220,8 +274,10 @@ json_t *proxmox_list_cluster_tasks(const ProxmoxCall *call, GError **error)
     JSON_MEMBERS (name, results, nodes) {
         if (json_is_null(results))
             proxmox_warn(call, "the tasks of %s are missing: it is offline", name);
-        append_tasks(call, proxmox_node_get_result_field(results, "task.list", "tasks"), NULL,
-                     made);
+
+        g_autoptr(json_t) selected =
+            select_tasks(call, proxmox_node_get_result_field(results, "task.list", "tasks"));
+        append_rows(selected, NULL, made);
     }
     return made;
 }

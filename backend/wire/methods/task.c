@@ -22,8 +22,12 @@ static const WireParameter action_parameters[] = {
     END_OF_PARAMETERS};
 
 const WireMethod wire_methods_task[] = {
-    READ("task.list", PARAMETERS(LIST_LIMIT), "the newest tasks", "tasks",
-         RETURNS(FIELD("tasks", JSON, "task objects"))),
+    READ("task.list",
+         PARAMETERS(
+             LIST_LIMIT,
+             {"brief", WIRE_TYPE_BOOLEAN, false,
+              .help = "faster for thousands, but without their titles, progress and outcomes"}),
+         "the newest tasks", "tasks", RETURNS(FIELD("tasks", JSON, "task objects"))),
     READ("task.show", PARAMETERS(TASK), "a task", "the task's fields and the members below",
          RETURNS(FIELD("params", JSON, "its parameters, without secrets"),
                  FIELD("result", JSON, "its result, or null"),

@@ -122,6 +122,8 @@ def move(lab):
     events = {event["id"] for event in blue.call("event.list")["events"] if event["object"] == guest}
     check("and only the later events", events and not events & earlier, events)
     same("and tasks", [stop["id"]], [task["id"] for task in blue.call("task.list")["tasks"] if task["object"] == guest])
+    same("also in brief", *([task["id"] for task in blue.call("task.list", brief=brief)["tasks"]]
+                            for brief in (False, True)))
 
     # Records have whole seconds, so the second copy's are backdated.
     for copy in "cp -p console.log copy", "sed -E 's/[0-9]{4}(-..-..T)/2001\\1/' console.log >copy":

@@ -81,6 +81,12 @@ def tasks(site):
     becomes("the lists have the returned IDs", [set(), set()], unlisted)
     site.rpc = lab.agent_restart()
     becomes("also after a restart of the agent", [set(), set()], unlisted)
+
+    (_, whole), (_, page), (_, filtered) = api.ask(
+        [f"{NODE}/tasks?{query}" for query in ("limit=0", "start=1&limit=2", "start=1&limit=2&since=1")])
+    same("a page has its rows, and the total of all", (whole["data"][1:3], len(whole["data"])),
+         (page["data"], page["total"]))
+    same("also with a filter that all pass", page, filtered)
     until(lambda: site.rpc.call("cluster.status")["store"]["state"] == "working", "the agent has its store")
 
 

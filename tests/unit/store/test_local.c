@@ -1,4 +1,8 @@
 #include "agent/local/database.h"
+#include "agent/local/task_brief.h"
+#include "agent/local/task_reason.h"
+#include "backend/base/text.h"
+#include "backend/wire/reason.h"
 #include "tests/unit/wait.h"
 
 #include <glib/gstdio.h>
@@ -275,6 +279,44 @@ static void test_task_keeps_caller(Fixture *fixture, gconstpointer data)
     g_assert_true(caller_is_root(of_root));
 }
 
+static void on_brief_tasks(GPtrArray *tasks, const GError *error, gpointer user)
+{
+    g_autoptr(json_t) rows = json_array();
+    PTR_EACH (const TaskInfo, info, tasks)
+        if (!task_info_is_dry_run(info))
+            json_array_append_new(rows, task_info_brief_json(info));
+    on_rows(rows, error, user);
+}
+
+static void test_brief_tasks(Fixture *fixture, gconstpointer data)
+{
+    const gint64 now = g_get_real_time();
+    g_autoptr(TaskInfo) info = task_info_new();
+    text_replace_owned(&info->id, task_id_new(now, "node1"));
+    info->state = TASK_FAILED;
+    info->code = WIRE_ERROR_PARTIAL;
+    info->error = g_strdup("no link");
+    info->result =
+        json_pack("{s:s}", TASK_REASON_MEMBER, wire_reason_name(WIRE_REASON_CANNOT_LINK));
+    info->created = 1.5;
+    info->ended = 2.5;
+    g_assert_true(task_info_set_label(info, "qmclone:100"));
+    local_task_save(fixture->local, info, on_done, fixture);
+    g_autoptr(json_t) whole = task_info_json(info, FALSE);
+
+    text_replace_owned(&info->id, task_id_new(now + 1, "node1"));
+    info->caller = caller_from_json(NULL, "anna", 1000);
+    info->caller->is_dry_run = TRUE;
+    local_task_save(fixture->local, info, on_done, fixture);
+
+    local_task_list_brief(fixture->local, 10, on_brief_tasks, fixture);
+    WAIT_FOR(fixture->done == 3);
+    g_assert_cmpuint(json_array_size(fixture->rows), ==, 1);
+    g_assert_cmpuint(json_object_size(json_array_get(fixture->rows, 0)), ==, 11);
+    JSON_MEMBERS (name, value, json_array_get(fixture->rows, 0))
+        g_assert_true(json_equal(value, json_object_get(whole, name)));
+}
+
 int main(int argc, char **argv)
 {
     g_test_init(&argc, &argv, NULL);
@@ -286,5 +328,6 @@ int main(int argc, char **argv)
     ADD("refusals-keep-changes", test_refusals_keep_changes);
     g_test_add_func("/local/identifiers", test_identifiers);
     ADD("task-keeps-caller", test_task_keeps_caller);
+    ADD("brief-tasks", test_brief_tasks);
     return g_test_run();
 }

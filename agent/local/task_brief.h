@@ -1,0 +1,12 @@
+/* local/task_brief - tasks with only what is needed to filter, count and name thousands. */
+#pragma once
+
+#include "agent/local/database.h"
+
+/* Lists the newest tasks, with what task_info_brief_json() and task_info_is_dry_run() read.
+ * Their parameters, results and callers may be missing, so they must never authorize a call. */
+void local_task_list_brief(Local *local, guint limit, LocalTasks done, gpointer user);
+
+/* Returns a new object with these members of task_info_json(), unless null or false: id,
+ * method, object, owner, label, state, created, ended, error, reason and partial. */
+json_t *task_info_brief_json(const TaskInfo *info);
