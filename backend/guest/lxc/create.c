@@ -132,7 +132,8 @@ static gboolean fill_root(const GuestDiskSpec *root, const LxcSubidRange *mappin
 static gboolean personalize_system(const LxcRootfs *root, const GuestSpec *spec,
                                    GString *config, const Job *job, GError **error)
 {
-    if (!lxc_identity_renew(root, spec->hostname ? spec->hostname : spec->name, job, error))
+    if (!lxc_identity_renew(root, spec->hostname ? spec->hostname : spec->name, FALSE, job,
+                            error))
         return FALSE;
     if (!lxc_identity_set_root_credentials(root, spec, job, error))
         return FALSE;
@@ -239,7 +240,7 @@ gboolean lxc_clone(const GuestSettings *settings, const char *source, const char
     g_autoptr(LxcRootfs) root = lxc_rootfs_open_new(guest_spec_disk(spec, "/")->source, error);
     if (!root)
         return FALSE;
-    if (!lxc_identity_renew(root, spec->hostname, job, error))
+    if (!lxc_identity_renew(root, spec->hostname, TRUE, job, error))
         return FALSE;
 
     /* Only the root tells whether a VOLUME is a link to a bind. */

@@ -410,7 +410,8 @@ static gboolean sshd_wants_rsa(const LxcRootfs *root)
     return FALSE;
 }
 
-static gboolean renew_host_keys(const LxcRootfs *root, const char *name, GError **error)
+static gboolean renew_host_keys(const LxcRootfs *root, const char *name, gboolean is_clone,
+                                GError **error)
 {
     if (!renew_host_key(root, "ed25519", name, error))
         return FALSE;
@@ -421,14 +422,15 @@ static gboolean renew_host_keys(const LxcRootfs *root, const char *name, GError 
     if (!remove_host_key(root, "dsa", error))
         return FALSE;
 
-    /* Generating an RSA key takes ten times as long as the rest of a clone. */
-    if (sshd_wants_rsa(root))
+    /* Generating an RSA key takes ten times as long as the rest of a creation. */
+    const gboolean has_rsa = is_clone && lxc_rootfs_exists(root, "etc/ssh/ssh_host_rsa_key");
+    if (has_rsa || sshd_wants_rsa(root))
         return renew_host_key(root, "rsa", name, error);
     return remove_host_key(root, "rsa", error);
 }
 
-gboolean lxc_identity_renew(const LxcRootfs *root, const char *name, const Job *job,
-                            GError **error)
+gboolean lxc_identity_renew(const LxcRootfs *root, const char *name, gboolean is_clone,
+                            const Job *job, GError **error)
 {
     if (!lxc_rootfs_exists(root, "etc"))
         return TRUE;
@@ -445,7 +447,7 @@ gboolean lxc_identity_renew(const LxcRootfs *root, const char *name, const Job *
         return FALSE;
     if (!remove_dhcp_leases(root, error))
         return FALSE;
-    if (!renew_host_keys(root, name, error))
+    if (!renew_host_keys(root, name, is_clone, error))
         return FALSE;
     return lxc_snakeoil_renew(root, name, job, error);
 }

@@ -7,10 +7,11 @@
 #include "backend/guest/spec/spec.h"
 
 /* Gives a root file system copied from a template or container its own identity: the host name,
- * a new machine ID, no DHCP leases, and new SSH and TLS keys if it has such. It has an RSA host
- * key only if sshd's configuration asks for one. Masks systemd's kernel-related units. */
-gboolean lxc_identity_renew(const LxcRootfs *root, const char *name, const Job *job,
-                            GError **error);
+ * a new machine ID, no DHCP leases, and new SSH and TLS keys if it has such. A template's RSA
+ * host key is renewed only if sshd's configuration asks for one, and otherwise removed. Masks
+ * systemd's kernel-related units. */
+gboolean lxc_identity_renew(const LxcRootfs *root, const char *name, gboolean is_clone,
+                            const Job *job, GError **error);
 /* Returns the name in /etc/hostname, or "" if there is none. The caller frees it. */
 char *lxc_identity_read_hostname(const LxcRootfs *root, GError **error);
 /* Changes the host name if it is still the old name; any other was set inside the container and

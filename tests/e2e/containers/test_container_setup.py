@@ -146,11 +146,14 @@ def identity(lab, rpc):
     same("no key of the template's is left", "", in_root(lab, "three", "grep -r shared etc/ssh || true"))
 
     same("an RSA key that sshd does not ask for is removed", "", in_root(lab, "three", "find etc/ssh -name '*rsa*'"))
+    in_root(lab, "three", "echo shared >etc/ssh/ssh_host_rsa_key")
+    rpc.task("guest.clone", guest="three", name="twin")
+    holds("that of a clone's original is renewed", "ssh-rsa ", read(lab, "twin", "etc/ssh/ssh_host_rsa_key.pub"))
+
     for name, file in (("five", "sshd_config"), ("six", "sshd_config.d/old.conf")):
-        in_root(lab, "three", "cd etc/ssh && rm -rf sshd_config* && mkdir sshd_config.d && "
-                f"echo shared >ssh_host_rsa_key && echo ' hostkey /etc/ssh/ssh_host_rsa_key' >{file}")
-        rpc.task("guest.clone", guest="three", name=name)
-        holds(f"one that {file} names is renewed", "ssh-rsa ", read(lab, name, "etc/ssh/ssh_host_rsa_key.pub"))
+        files = {"etc/ssh/ssh_host_rsa_key": "shared", f"etc/ssh/{file}": " hostkey /etc/ssh/ssh_host_rsa_key\n"}
+        create(rpc, name, template(lab, files))
+        holds(f"and so is one that {file} names", "ssh-rsa ", read(lab, name, "etc/ssh/ssh_host_rsa_key.pub"))
 
 
 def own_configuration(lab, rpc):

@@ -98,7 +98,8 @@ static gboolean set_up_root(const LxcRootfs *root, const GuestSpec *old, GuestSp
         return FALSE;
 
     spec->distribution = guest_spec_own_pointer(spec, lxc_identity_read_distribution(root));
-    if (!lxc_identity_renew(root, spec->hostname ? spec->hostname : spec->name, job, error))
+    if (!lxc_identity_renew(root, spec->hostname ? spec->hostname : spec->name, FALSE, job,
+                            error))
         return FALSE;
     if (!lxc_identity_set_timezone(root, spec->timezone, job, error))
         return FALSE;
