@@ -5,6 +5,7 @@
 #include "agent/task/config.h"
 #include "backend/base/error_reason.h"
 #include "backend/base/text.h"
+#include "backend/storage/template_cache.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/backup.h"
 #include "backend/wire/params/guest.h"
@@ -276,6 +277,9 @@ static void add_unattached_volume(const Surveyor *self, const char *place,
     if (!json_object_get(volume->json, "users")) {
         stay.kind = "image";
         stay.why = "images, CDs and templates of containers are not moved";
+    } else if (template_cache_is_name(volume->volume)) {
+        stay.kind = "unused";
+        stay.why = "a template's cache, which no guest needs; see 'gantry volume delete'";
     } else if (volume->users) {
         needed = g_strdup_printf("needed by %s, as a snapshot, a replica or a disk's base",
                                  volume->users);

@@ -16,6 +16,7 @@
 #include "backend/base/error.h"
 #include "backend/guest/refs.h"
 #include "backend/storage/driver.h"
+#include "backend/storage/template_cache.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/results.h"
 #include "backend/wire/params/volume.h"
@@ -50,7 +51,9 @@ static void add_volumes(json_t *all, const json_t *listing, const StorageDriver 
         g_autofree char *where = driver->volume_path(storage, volume.name, format);
 
         wire_set_string_printf(volume.json, "volume", "%s:%s", storage->name, volume.name);
-        if (volume_name_owner_vmid(volume.name, NULL)) /* installation images have no owner */
+
+        /* An installation image does not count as unused. */
+        if (volume_name_owner_vmid(volume.name, NULL) || template_cache_is_name(volume.name))
             wire_set_string(volume.json, "where", where);
         json_array_append(all, volume.json);
     }

@@ -115,6 +115,9 @@ def owners_and_sizes(lab):
     refused("one that is too small is refused", "failed", "does not fit", site.rpc, "guest.create",
             **site.params("tiny", "fast", disk=8 * MIB))
 
+    unused = [one["volume"] for one in site.rpc.call("volume.list", storage="fast", unused=True)["volumes"]]
+    same("caches count as unused volumes", site.caches("fast"), unused)
+
     cache = site.caches("fast")[0]
     refused("a cache cannot be attached", "params", "cache", site.rpc, "guest.disk_attach", guest="plain", volume=cache,
             path="/mnt")
