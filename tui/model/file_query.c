@@ -314,11 +314,21 @@ static void take_backup_list(FileQuery *query, const json_t *result, const GErro
 }
 
 /* Drops the backups that are left and have this value. */
-static void drop_backups(FileQuery *query, const char *member, const char *value)
+static void drop_backups_on(FileQuery *query, const char *storage)
 {
     for (guint i = query->backups->len; i-- > 0;)
-        if (g_str_equal(wire_get_string(query->backups->pdata[i], member, ""), value))
+        if (g_str_equal(backup_item(query->backups->pdata[i]).storage, storage))
             g_ptr_array_remove_index(query->backups, i);
+}
+
+/* Two backups of one second, on two storages, have the same ID too. */
+static void drop_with_copies(FileQuery *query, const BackupItem *backup)
+{
+    for (guint i = query->backups->len; i-- > 0;) {
+        const BackupItem other = backup_item(query->backups->pdata[i]);
+        if (g_str_equal(other.id, backup->id) && other.size == backup->size)
+            g_ptr_array_remove_index(query->backups, i);
+    }
 }
 
 /* Its copies on other storages are not needed. */
@@ -326,7 +336,7 @@ static void finish_backup(FileQuery *query, const BackupItem *backup)
 {
     query->read++;
     paging_reset(&query->paging);
-    drop_backups(query, "id", backup->id);
+    drop_with_copies(query, backup);
     if (query->kind == FILE_QUERY_DIRECTORY)
         g_ptr_array_set_size(query->backups, 0);
 }
@@ -341,7 +351,7 @@ static void fail_backup(FileQuery *query, const BackupItem *backup, const GError
     if (code == WIRE_ERROR_UNAVAILABLE || code == WIRE_ERROR_TIMEOUT ||
         code == WIRE_ERROR_UNREACHABLE) {
         wire_array_add_printf(query->gaps, "storage %s: %s", backup->storage, error->message);
-        drop_backups(query, "storage", backup->storage);
+        drop_backups_on(query, backup->storage);
     } else {
         wire_array_add_printf(query->gaps, "%s: %s", backup->id, error->message);
     }
