@@ -119,7 +119,7 @@ def past_tasks(count: int) -> Iterator[None]:
         shutil.copytree(STATE / 'tasks' / last, STATE / 'tasks' / task)
 
     restart_agent()  # it reads the recent tasks only at its start
-    wait_for_count(f'gantry task ls --all --limit {count}', count)
+    wait_for_count(f'gantry task ls --all --limit {count}', count // 2)  # plans are not listed
     yield
 
     with database:
