@@ -3,6 +3,7 @@
 #include "agent/local/task_brief.h"
 #include "agent/local/task_reason.h"
 #include "backend/wire/method.h"
+#include "backend/wire/quote.h"
 #include "backend/wire/reason.h"
 #include "backend/wire/struct.h"
 #include "backend/wire/task_text.h"
@@ -199,6 +200,10 @@ json_t *task_info_brief_json(const TaskInfo *info)
     }
     if (task_info_is_partial(info))
         wire_set_boolean(object, "partial", true);
+
+    const json_t *quote = quote_get(info->result);
+    if (quote)
+        quote_set(object, quote);
     return object;
 }
 
