@@ -21,6 +21,7 @@ CONFIG = """lxc.mount.entry = /usr usr none bind,ro 0 0
 lxc.environment = SYSTEMD_UNIT_PATH=/units
 lxc.environment = SYSTEMD_GENERATOR_PATH=/nowhere
 """
+LIMITS = Path(lib.HERE).parents[1] / "conf/sysctl.conf"
 QUOTA = "key-quota:kernel.keys.maxkeys@node1"
 
 
@@ -61,8 +62,8 @@ def test(lab):
     rpc = lab.start_agent()
     lab.gantry("storage", "add", "local", "dir", "--path", "/var/lib/libvirt/images")
     default = lab.run("sysctl", "-n", "kernel.keys.maxkeys")
-    lab.sh("""mkdir -p /run/sysctl.d && cp /opt/gantry/src/conf/sysctl.conf /run/sysctl.d/00-gantry.conf
-        echo vm.max_map_count=70000 >/etc/sysctl.d/10-own.conf
+    doctor.write(lab, "/run/sysctl.d/00-gantry.conf", LIMITS.read_text())
+    lab.sh("""echo vm.max_map_count=70000 >/etc/sysctl.d/10-own.conf &&
         /lib/systemd/systemd-sysctl --prefix=kernel.keys --prefix=fs.inotify --prefix=vm.max_map_count""")
     lab.sh("mkdir /run/gantry-host && gantryd prepare-host")
     lib.same("LXC's value does not win", "65536", lab.run("sysctl", "-n", "fs.inotify.max_user_instances"))
