@@ -20,7 +20,7 @@ DOCS = pathlib.Path(lib.HERE, "../../docs")
 HOME = "/srv/local/home"
 NODES = ("node1", "node2", "node3")
 # After all other pages, in this order: the first makes the cluster that the others need.
-CLUSTER_PAGES = ("clusters", "command-line", "migration", "placement", "replication", "high-availability")
+CLUSTER_PAGES = ("clusters", "command-line", "migration", "updates", "placement", "replication", "high-availability")
 
 TESTED_ELSEWHERE = ("drills", "rented-server", "sites")  # test_drills.py, test_network_rented.py, test_sites*.py
 NOT_RUN = {
@@ -39,7 +39,7 @@ NOT_RUN = {
     r"gantry node (upgrade|reboot|shutdown) |--refresh": "needs package sources, or takes a node away",
     r"docker://REGISTRY|guest logs db|-- psql ": "needs a registry",
     r"backup restore .* --live": "holds its VM after the command has ended: test_backup_live.py",
-    r"guest update (web|three|tag:)": "needs Debian guests: test_patch_debian.py",
+    r"guest update-all ": "needs Debian guests: test_patch_debian.py",
     r"guest display ": "waits for a VNC viewer",
     r"gantry import root@pve1": "needs a Proxmox VE host",
 }
@@ -57,6 +57,7 @@ OURS = [
     ("clusters", r"cluster (join|link|address) .*", r"\g<0> --yes"),
     ("clusters", r"10\.0\.0\.12", "$NET.12"),
     ("migration", r"migrate(?!.*--plan)", "migrate --yes"),
+    ("updates", r"migrate db", "migrate --yes db"),
     ("guests", r"guest delete desk", r"\g<0> --confirm desk"),
     ("backup", r"((vm|ct)/\d+)/2026\S+", r"$(newest \1)"),
     ("files", r"(ct/\d+)/2026\S+", r"$(newest \1)"),
@@ -126,6 +127,8 @@ SCENES = {
                                    "gantry guest migrate ns2 node2 --yes"},
     "replication": {"replica add db node2": "vm db --storage local"},
     "snapshots": {"guest snapshot": "store fast; vm web --storage local --start"},
+    "updates": {"node drain": "ct db --start; booted db"},
+    "why": {"guest processes": "ct db --start; booted db"},
 }
 
 # What must be true at the end of a page.
