@@ -59,7 +59,7 @@ def off_site(lab):
 
     lab.run("python3", "-c", FORGET_CONSENT, "storage/near")
     rpc = lab.agent_restart()
-    lib.until(lambda: rpc.call("cluster.status")["quorate"], "the node is back")
+    lib.until(lambda: rpc.call("cluster.status").get("quorate"), "the node is back")
     lib.becomes("one from before the upgrade is a problem", ["plain-http/near"], lambda: problems(lab))
     lab.gantry("storage", "set", "near", "--accept", "plain-http", "--unchecked")
     lib.becomes("until the user accepts it", [], lambda: problems(lab))
