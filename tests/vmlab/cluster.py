@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""cluster.py [--packages DIRECTORY] [STAGE...] - two whole machines without Gantry become a cluster by
-`gantry install`, get a guest, and are upgraded and rebooted under it.
+"""cluster.py [--packages DIRECTORY] [STAGE...] - two whole machines become a cluster with the previous release's
+packages, and get a guest. Under it, `gantry install` upgrades them to this tree's packages, and they reboot.
 
 `vmlab image` comes first; its packages are used unless others are named. The machines have what the packages need,
 as an emulated one would unpack for hours. They, the workstation ($BUILD's gantry) and a package repository share a
 bridge in a network namespace with no way out. Without stages all are run. Stages that are named leave the machines
-up, for a further try: boot install guest newer rolling down. ceph.py and zfs_replica.py use such machines too.
+up, for a further try: boot install guest upgrade rolling down. ceph.py and zfs_replica.py use such machines too.
 """
 import argparse
 import contextlib
@@ -24,6 +24,7 @@ HERE = os.path.dirname(os.path.realpath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../e2e"))
 import bare  # noqa: E402
 import lib  # noqa: E402
+import releases  # noqa: E402
 from lib import check, same  # noqa: E402
 
 IMAGE = pathlib.Path(os.environ.get("VMLAB", "/var/tmp/gantry-vmlab"), os.environ.get("VMLAB_SUITE", "trixie"))
@@ -225,12 +226,16 @@ def join(given):
     gantry("one command makes them a cluster", "install", *NODES, "--packages", packages(given), "--yes")
 
 
-def install(given):
-    join(given)
+def versions():
+    return everywhere("dpkg-query -Wf '${Version}' gantry-agent")
+
+
+def install(_):
+    stock = IMAGE.parent / "stock" / IMAGE.name
+    output(f"{HERE}/readme-image.sh", stock, IMAGE.name, "build", releases.COMMIT)
+    join(stock / f"packages-{releases.COMMIT}")
+    same(f"both have {releases.VERSION}", [releases.VERSION] * 2, versions())
     check_nodes()
-    words = ("install", *NODES, "--packages", packages(given), "--json")
-    same("nothing is left to do", [[], []],
-         [machine["steps"] for machine in json.loads(gantry("it is run again", *words))["machines"]])
 
 
 def count():
@@ -257,24 +262,21 @@ def guest(_):
     lib.holds("it is on the bridge", "vmbr0", ask("node1", "virsh domiflist count"))
 
 
-def newer(given):
-    """The same packages under a later version."""
-    later, tree = PLACE / "later", PLACE / "tree"
-    shutil.rmtree(later, ignore_errors=True)
-    later.mkdir()
-    suffix = f"+{int(time.time())}"
-    for deb in packages(given).glob("*.deb"):
-        output("dpkg-deb", "--raw-extract", deb, tree)
-        output("sed", "-i", f"s/^Version: .*/&{suffix}/", tree / "DEBIAN/control")
-        output("dpkg-deb", "-Zgzip", "-z1", "--build", tree, later)
-        shutil.rmtree(tree)
+def upgrade(given):
+    debs = packages(given)
+    today = output("dpkg-deb", "-f", next(debs.glob("gantry-agent_*.deb")), "Version")
     agent = "systemctl show --property MainPID --value gantryd"
     before, agents = count(), everywhere(agent)
-    gantry("the same command upgrades Gantry", "install", *NODES, "--packages", later, "--yes")
-    check("both have the later version", all(version.endswith(suffix) for version in
-                                             everywhere("dpkg-query -Wf '${Version}' gantry-agent")))
+
+    gantry("the same command upgrades Gantry", "install", *NODES, "--packages", debs, "--yes")
+    same(f"both have {today}", [today] * 2, versions())
     check("and new agents", all(now not in ("", "0", then) for now, then in zip(everywhere(agent), agents)))
+    same("no unit has failed", ["running"] * 2, everywhere("systemctl is-system-running --wait"))
+    check_nodes()
     counts_on(before)
+
+    again = gantry("it is run again", "install", *NODES, "--packages", debs, "--json")
+    same("nothing is left to do", [[], []], [machine["steps"] for machine in json.loads(again)["machines"]])
 
 
 def rolling(_):
@@ -311,4 +313,4 @@ def main(usage, *functions):
 
 
 if __name__ == "__main__":
-    sys.exit(main(__doc__, install, guest, newer, rolling))
+    sys.exit(main(__doc__, install, guest, upgrade, rolling))
