@@ -4,6 +4,7 @@ import sys
 
 import lib
 import volume_matrix
+from caching import MIB, Cached
 from lib import done, refused, same
 
 
@@ -35,6 +36,31 @@ def other_programs(site, row):
     guest.delete()
 
 
+def caches(site):
+    """A container is a clone of its template's cache, and one of them inherits the cache's snapshot."""
+    lab, rpc = site.lab, site.rpc
+    lab.sh("zcat /var/lib/libvirt/images/template/cache/busybox.tar.gz >/run/small.tar")
+    cached = Cached(lab, rpc, "/run/small.tar")
+    cached.life("zfs")
+
+    data = cached.renew()
+    refused("a root that is too small is refused", "failed", "does not fit", rpc, "guest.create",
+            **cached.params("tiny", "zfs", disk=8 * MIB))
+    cached.create("one", "zfs", disk=64 * MIB)
+    cached.create("two", "zfs")
+    site.must("guest.snapshot", guest="two", name="own")
+    cached.delete_caches("zfs")
+    same("without the cache, each container lists only its own snapshots", [[], ["own"]],
+         [[one["name"] for one in rpc.call("guest.snapshots", guest=name)["snapshots"]] for name in ("one", "two")])
+
+    site.must("guest.stop", guest="two")
+    done("and is rolled back", rpc, "guest.rollback", guest="two", snapshot="own")
+    cached.delete("two")
+    same("the other keeps its files", data, cached.data("one"))
+    cached.delete("one")
+    same("no dataset or snapshot is left", [], site.leftovers("zfs"))
+
+
 def patient(rpc):
     """Under emulation a few calls of zfs can take longer than the agent waits for the answer to a question."""
     ask = rpc.call
@@ -54,6 +80,7 @@ def patient(rpc):
 def test(lab):
     site = volume_matrix.Site(lab, patient(lab.agent_session()), zfs={"pool": "tank/guests"})
     site.rpc.call("storage.add", storage="safe", kind="zfs", pool="tank/safe")
+    caches(site)
     volume_matrix.walk(site, ("zfs",))
     for row in volume_matrix.TABLE:
         if row.kind == "zfs":
