@@ -4,8 +4,8 @@
 #include "agent/cluster/cluster.h"
 #include "agent/cluster/nodes.h"
 #include "backend/base/io.h"
+#include "backend/base/net_address.h"
 #include "backend/firewall/policy.h"
-#include "backend/net/address.h"
 #include "backend/net/link.h"
 #include "backend/wire/message.h"
 

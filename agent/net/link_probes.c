@@ -4,7 +4,7 @@
 #include "agent/cluster/nodes.h"
 #include "agent/core/alarms.h"
 #include "agent/net/paths.h"
-#include "backend/net/address.h"
+#include "backend/base/net_address.h"
 #include "backend/peer/probe.h"
 #include "backend/wire/message.h"
 #include "backend/wire/struct.h"

@@ -4,7 +4,7 @@
 #include "agent/store/document.h"
 #include "agent/store/paths.h"
 #include "agent/vnet/leases.h"
-#include "backend/net/address.h"
+#include "backend/base/net_address.h"
 #include "backend/net/link.h"
 #include "backend/vnet/subnet.h"
 #include "backend/wire/message.h"

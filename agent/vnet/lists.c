@@ -3,7 +3,7 @@
 #include "agent/rpc/handlers.h"
 #include "agent/store/document.h"
 #include "agent/vnet/manager.h"
-#include "backend/net/address.h"
+#include "backend/base/net_address.h"
 #include "backend/wire/params/vnet.h"
 
 /* Returns a new array of the member's distinct values in the rows, for a form's choices. */

@@ -1,8 +1,8 @@
 #include "backend/firewall/nft_private.h"
 
 #include "backend/base/error.h"
+#include "backend/base/net_address.h"
 #include "backend/base/text.h"
-#include "backend/net/address.h"
 #include "backend/wire/message.h"
 
 #include <arpa/inet.h>

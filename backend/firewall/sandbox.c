@@ -4,10 +4,10 @@
 
 #include "backend/base/error.h"
 #include "backend/base/io.h"
+#include "backend/base/net_address.h"
 #include "backend/base/proc.h"
 #include "backend/base/program.h"
 #include "backend/firewall/nft.h"
-#include "backend/net/address.h"
 #include "backend/net/files.h"
 #include "backend/net/kernel.h"
 #include "backend/net/link.h"

@@ -2,9 +2,9 @@
 
 #include "backend/base/directory.h"
 #include "backend/base/io.h"
+#include "backend/base/net_address.h"
 #include "backend/base/proc.h"
 #include "backend/base/program.h"
-#include "backend/net/address.h"
 #include "backend/net/dns.h"
 #include "backend/net/files.h"
 #include "backend/net/kernel.h"

@@ -2,8 +2,8 @@
 
 #include "backend/base/each.h"
 #include "backend/base/error.h"
+#include "backend/base/net_address.h"
 #include "backend/base/text.h"
-#include "backend/net/address.h"
 #include "backend/net/files.h"
 
 #include <string.h>

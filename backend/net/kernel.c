@@ -1,10 +1,10 @@
 #include "backend/net/kernel.h"
 
 #include "backend/base/error.h"
+#include "backend/base/net_address.h"
 #include "backend/base/program.h"
 #include "backend/base/text.h"
 #include "backend/base/wait.h"
-#include "backend/net/address.h"
 #include "backend/wire/message.h"
 
 #include <string.h>

@@ -2,7 +2,7 @@
 
 #include "backend/base/error.h"
 #include "backend/base/io.h"
-#include "backend/net/address.h"
+#include "backend/base/net_address.h"
 #include "backend/net/dns.h"
 #include "backend/net/files.h"
 #include "backend/net/kernel.h"

@@ -1,6 +1,5 @@
 libnl_route = dependency('libnl-route-3.0')
 net_lib = static_library('net',
-  'address.c',
   'apply.c',
   'config.c',
   'dns.c',

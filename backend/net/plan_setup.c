@@ -2,8 +2,8 @@
 #include "backend/net/management.h"
 
 #include "backend/base/error.h"
+#include "backend/base/net_address.h"
 #include "backend/base/text.h"
-#include "backend/net/address.h"
 #include "backend/net/dns.h"
 #include "backend/net/kernel.h"
 #include "backend/net/plan_private.h"

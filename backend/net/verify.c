@@ -3,8 +3,8 @@
 #include "backend/net/apply.h"
 
 #include "backend/base/error.h"
+#include "backend/base/net_address.h"
 #include "backend/base/program.h"
-#include "backend/net/address.h"
 #include "backend/net/kernel.h"
 #include "backend/wire/message.h"
 

@@ -2,7 +2,7 @@
 
 #include "backend/base/each.h"
 #include "backend/base/error.h"
-#include "backend/net/address.h"
+#include "backend/base/net_address.h"
 #include "backend/vnet/subnet.h"
 #include "backend/wire/message.h"
 #include "backend/wire/remedy.h"

@@ -1,10 +1,10 @@
 #include "backend/vnet/filters.h"
 
 #include "backend/base/each.h"
+#include "backend/base/net_address.h"
 #include "backend/base/program.h"
 #include "backend/base/text.h"
 #include "backend/firewall/sandbox.h"
-#include "backend/net/address.h"
 #include "backend/vnet/apply_private.h"
 #include "backend/vnet/subnet.h"
 #include "backend/wire/message.h"

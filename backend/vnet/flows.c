@@ -10,7 +10,7 @@
 #include "backend/vnet/apply_private.h"
 
 #include "backend/base/error.h"
-#include "backend/net/address.h"
+#include "backend/base/net_address.h"
 #include "backend/net/files.h"
 #include "backend/wire/message.h"
 

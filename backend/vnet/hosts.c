@@ -6,10 +6,10 @@
 #include "backend/vnet/apply_private.h"
 
 #include "backend/base/io.h"
+#include "backend/base/net_address.h"
 #include "backend/base/proc.h"
 #include "backend/base/program.h"
 #include "backend/base/text.h"
-#include "backend/net/address.h"
 #include "backend/net/files.h"
 #include "backend/wire/message.h"
 

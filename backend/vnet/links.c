@@ -7,8 +7,8 @@
 #include "backend/vnet/apply_private.h"
 
 #include "backend/base/error.h"
+#include "backend/base/net_address.h"
 #include "backend/base/program.h"
-#include "backend/net/address.h"
 #include "backend/net/kernel.h"
 #include "backend/net/link.h"
 #include "backend/vnet/subnet.h"

@@ -3,8 +3,8 @@
 #include "backend/vnet/apply.h"
 
 #include "backend/base/io.h"
+#include "backend/base/net_address.h"
 #include "backend/base/text.h"
-#include "backend/net/address.h"
 #include "backend/net/link.h"
 #include "backend/wire/message.h"
 

@@ -6,10 +6,10 @@
 #include "agent/store/document.h"
 #include "agent/task/manager.h"
 #include "backend/base/error.h"
+#include "backend/base/net_address.h"
 #include "backend/base/text.h"
 #include "backend/ha/lease.h"
 #include "backend/http/proxy.h"
-#include "backend/net/address.h"
 #include "backend/wire/message.h"
 #include "backend/wire/method.h"
 

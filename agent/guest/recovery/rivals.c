@@ -10,7 +10,7 @@
 #include "agent/guest/recovery/originals.h"
 #include "agent/guest/recovery/sharing.h"
 #include "backend/base/error.h"
-#include "backend/net/address.h"
+#include "backend/base/net_address.h"
 #include "backend/storage/filesystem/layer.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/results.h"

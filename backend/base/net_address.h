@@ -1,4 +1,4 @@
-/* net/address - IPv4 and IPv6 addresses as text. Pure. */
+/* base/net_address - IPv4 and IPv6 addresses as text. Pure. */
 #pragma once
 
 #include <glib.h>

@@ -1,4 +1,4 @@
-#include "backend/net/address.h"
+#include "backend/base/net_address.h"
 
 #include "backend/base/each.h"
 
