@@ -1,5 +1,8 @@
 #include "backend/http/private.h"
 
+#include "backend/base/each.h"
+#include "backend/base/net_address.h"
+
 #include <errno.h>
 #include <gnutls/x509.h>
 #include <string.h>
@@ -134,6 +137,36 @@ static void set_proxy(CURL *curl, const char *proxy, const char *exceptions)
     curl_easy_setopt(curl, CURLOPT_NOPROXY, exceptions);
 }
 
+static gboolean is_in_listed_subnet(const char *url, const char *exceptions)
+{
+    g_autofree char *host = NULL;
+    if (!g_uri_split_network(url, G_URI_FLAGS_PARSE_RELAXED, NULL, &host, NULL, NULL))
+        return FALSE;
+
+    SPLIT_EACH (entry, exceptions, ",")
+        if (net_address_in_subnet(host, entry + strspn(entry, " ")))
+            return TRUE;
+    return FALSE;
+}
+
+/* libcurl compares IPv6 addresses as text, and takes the prefix 0 for one host. So a server in
+ * a listed subnet is added to the exceptions, in libcurl's own spelling. */
+static char *list_exceptions(const char *url, const char *exceptions)
+{
+    if (!is_in_listed_subnet(url, exceptions))
+        return g_strdup(exceptions);
+
+    char *host = NULL;
+    CURLU *parts = curl_url();
+    if (curl_url_set(parts, CURLUPART_URL, url, 0) == CURLUE_OK)
+        (void)curl_url_get(parts, CURLUPART_HOST, &host, 0);
+    curl_url_cleanup(parts);
+
+    char *all = g_strjoin(",", exceptions, host, NULL);
+    curl_free(host);
+    return g_strdelimit(all, "[]", ' ');
+}
+
 void http_proxy_apply(HttpTransfer *transfer)
 {
     const HttpClient *client = transfer->request->client;
@@ -143,7 +176,9 @@ void http_proxy_apply(HttpTransfer *transfer)
         set_proxy(transfer->curl, client->proxy, "");
         transfer->route = "the storage's proxy applies";
     } else if (settings) {
-        set_proxy(transfer->curl, settings[PROXY], settings[EXCEPTIONS]);
+        g_autofree char *exceptions =
+            list_exceptions(transfer->request->url, settings[EXCEPTIONS]);
+        set_proxy(transfer->curl, settings[PROXY], exceptions);
         transfer->route = "the cluster's http_proxy applies, unless no_proxy names the server";
     } else if (client) {
         set_proxy(transfer->curl, "", "");

@@ -137,8 +137,13 @@ def cluster_proxy(lab):
                     accept=["unencrypted", "plain-http"])
         check("and a bucket", requests(lab, "prefix=bucket"))
 
-        lab.gantry("cluster", "settings", "no_proxy=example.org,127.0.0.0/8")
-        refused("an exception goes directly", "failed", "", rpc, "image.probe", url=f"{CLOSED}/whole/a.raw")
+        for host, entry in (("127.0.0.1", "127.0.0.0/8"), ("127.0.0.1", "0.0.0.0/0"), ("[::1]", "::/64"),
+                            ("[0:0::1]", "::1"), ("[::1]", "0::1/128")):
+            url = f"{CLOSED}/whole/a.raw".replace("127.0.0.1", host)
+            lab.gantry("cluster", "settings", "no_proxy=example.org,10.0.0.0/8,fd00::/8")
+            done(f"{host} takes the proxy", rpc, "image.probe", url=url)
+            lab.gantry("cluster", "settings", f"no_proxy=example.org, {entry}")
+            refused(f"and goes directly with the exception {entry}", "failed", "", rpc, "image.probe", url=url)
     refused("as does everything without the setting", "failed", "", rpc, "image.probe", url=f"{CLOSED}/whole/a.raw")
 
 
