@@ -63,7 +63,10 @@ char *text_file_decode(const char *name, const char *bytes, gsize size, const ch
     g_autoptr(GError) failure = NULL;
     g_autofree char *text =
         g_convert(size ? bytes : "", (gssize)size, "UTF-8", charset, &taken, &length, &failure);
-    if (g_error_matches(failure, G_CONVERT_ERROR, G_CONVERT_ERROR_NO_CONVERSION))
+
+    /* For an unknown charset, GLib gives either code. */
+    if (g_error_matches(failure, G_CONVERT_ERROR, G_CONVERT_ERROR_NO_CONVERSION) ||
+        g_error_matches(failure, G_CONVERT_ERROR, G_CONVERT_ERROR_FAILED))
         return wire_fail_null(error, WIRE_ERROR_PARAMS, "%s declares the unknown encoding %s",
                               name, charset);
     if (!text || taken < size)

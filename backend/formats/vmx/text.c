@@ -71,12 +71,22 @@ VmxText *vmx_text_parse_head(const char *bytes, size_t length)
     return parse_lines(decoded);
 }
 
+/* VMware's names for two code pages of Windows. iconv does not know the first, and its
+ * Shift_JIS has other characters in place of the backslash and the tilde. */
+static const char *find_charset(VmxText *text)
+{
+    const char *key = vmx_text_get(text, NULL, ".encoding") ? ".encoding" : "encoding";
+    if (vmx_text_equals(text, NULL, key, "windows-949-2000"))
+        return "CP949";
+    if (vmx_text_equals(text, NULL, key, "Shift_JIS"))
+        return "CP932";
+    return vmx_text_get(text, NULL, key);
+}
+
 VmxText *vmx_text_parse(const char *name, const char *bytes, size_t length, GError **error)
 {
     g_autoptr(VmxText) undecoded = vmx_text_parse_head(bytes, length);
-    const char *charset = vmx_text_get(undecoded, NULL, ".encoding");
-    if (!charset)
-        charset = vmx_text_get(undecoded, NULL, "encoding");
+    const char *charset = find_charset(undecoded);
 
     /* VMware pads a descriptor with NULs. In UTF-16, whose mark begins with 0xfe or 0xff, they
      * are part of the text. */

@@ -568,8 +568,21 @@ static void test_units(void)
         g_assert_false(ovf_convert_quantity_to_bytes("3", bad[i], &bytes));
 }
 
+static void assert_notes_decoded(const char *encoding, const char *bytes, const char *notes)
+{
+    g_autofree char *text = g_strdup_printf(
+        ".encoding = \"%s\"\nvirtualHW.version = \"19\"\nmemsize = 256\nannotation = \"%s\"\n",
+        encoding, bytes);
+    g_autofree char *member = g_strdup_printf("'notes':'%s'", notes);
+    write_file("coded.vmx", text);
+    assert_has("coded.vmx", NULL, member);
+}
+
 static void test_vmx(void)
 {
+    assert_notes_decoded("windows-949-2000", "\xc7\xd1", "\ud55c");
+    assert_notes_decoded("Shift_JIS", "~\x87\x40", "~\u2460");
+
     shell("ln -f stream.vmdk '\xe2\x82\xac disk.vmdk'");
     write_file(
         "a.vmx",
