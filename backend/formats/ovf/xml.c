@@ -14,18 +14,20 @@ static void reject_xml_doctype(void *parser, const xmlChar *name, const xmlChar 
     xmlStopParser(parser);
 }
 
-/* libxml2 takes the encoding from the byte order mark and the declaration. */
+/* libxml2 takes the encoding from the byte order mark and the declaration. An editor that saves
+ * as UTF-8 adds the mark and leaves the declaration, which libxml2 would prefer. */
 static OvfXml *parse_document(const char *name, const char *bytes, size_t length,
                               GError **error)
 {
+    const gboolean is_marked = length >= 3 && memcmp(bytes, "\xef\xbb\xbf", 3) == 0;
     gboolean has_type = FALSE;
     xmlParserCtxt *parser = xmlNewParserCtxt();
     parser->_private = &has_type;
     parser->sax->internalSubset = reject_xml_doctype;
-    g_autoptr(OvfXml) xml =
-        xmlCtxtReadMemory(parser, bytes, (int)length, NULL, NULL,
-                          XML_PARSE_NONET | XML_PARSE_NOERROR | XML_PARSE_NOWARNING |
-                              XML_PARSE_NOCDATA | XML_PARSE_NODICT);
+    g_autoptr(OvfXml) xml = xmlCtxtReadMemory(
+        parser, bytes, (int)length, NULL, NULL,
+        XML_PARSE_NONET | XML_PARSE_NOERROR | XML_PARSE_NOWARNING | XML_PARSE_NOCDATA |
+            XML_PARSE_NODICT | (is_marked ? XML_PARSE_IGNORE_ENC : 0));
 
     const xmlError *last = xmlCtxtGetLastError(parser);
     g_autofree char *reason = g_strdup(last && last->message ? last->message : "it is empty");

@@ -280,6 +280,9 @@ static void test_packages(void)
          "wide.ovf"},
         {"iconv -t UTF-16 x.ovf >marked.ovf", "marked.ovf"},
         {"sed 's/UTF-8\"?>/ISO-8859-1\"?><!-- \xe9 -->/' x.ovf >latin.ovf", "latin.ovf"},
+        {"ln -f stream.vmdk \u00e9.vmdk; $0 ovf y.ovf \u00e9.vmdk; "
+         "sed '1s/^/\ufeff/; s/UTF-8/ISO-8859-1/' y.ovf >resaved.ovf",
+         "resaved.ovf"},
     };
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++)
         assert_copies(cases[i][0], cases[i][1]);
