@@ -36,9 +36,9 @@ char *storage_checksum_parse(const char *text, GError **error)
 /* ---- checksum lists ---- */
 
 /* BSD's and OpenSSL's "SHA256 (NAME) = SUM", GNU's "SUM  NAME" or "SUM *NAME", or a sum alone.
- * GNU calls standard input "-". */
+ * GNU calls standard input "-", and OpenSSL "stdin". */
 #define LINE_FORMATS                                                                           \
-    "^(?:(?<algorithm>[\\w/-]+) ?\\((?<name>.+)\\) ?= ?(?<sum>[[:xdigit:]]{32,})"              \
+    "^(?:(?<algorithm>[\\w/-]+) ?\\((?:-|stdin|(?<name>.+))\\) ?= ?(?<sum>[[:xdigit:]]{32,})"  \
     "|(?<sum>[[:xdigit:]]{32,})(?:\\s++\\*?+(?:-|(?<name>.+)))?)$"
 
 typedef struct {
@@ -161,10 +161,8 @@ static char *pick_sum(const GArray *entries, const char *listed, const char *nam
 char *storage_checksum_find_in_sums_file(const char *bytes, gsize size, const char *path,
                                          const char *list_path, GError **error)
 {
-    g_autofree char *text = text_file_decode("it", bytes, size, NULL, error);
-    if (!text)
-        return NULL;
-
+    /* The tools write names as bytes, so another file's name need not be UTF-8. */
+    g_autofree char *text = text_file_decode_head(bytes, size);
     g_autoptr(GArray) entries = parse_entries(text);
     g_autofree char *name = g_path_get_basename(path);
     const char *listed = find_listed_name(entries, path, is_list_of_one_file(list_path, name));

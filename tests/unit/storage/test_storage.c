@@ -339,6 +339,8 @@ static void test_checksums(void)
          SUM},
         {SUM "\n", SUM},
         {SUM "  -\n", SUM},
+        {"SHA256 (-) = " SUM "\n", SUM},
+        {"SHA2-256(stdin)= " SUM "\n", SUM},
         {"SHA256(a+b.img)= " SUM, SUM},
         {"SHA2-256(a+b.img)= " SUM, SUM},
         {"\ufeff" SUM "  a+b.img\n", SUM},
@@ -390,6 +392,7 @@ static void test_checksum_of_build(void)
         gboolean is_found;
     } cases[] = {
         {"pub/a.img.sha256", SUM "  a-Build7.img\n", TRUE},
+        {"pub/SHA256SUMS", OTHER "  caf\xe9.img\n" SUM "  a.img\n", TRUE},
         {"pub/a.img.CHECKSUM", "# a-7.img: 5 bytes\nSHA256 (a-7.img) = " SUM "\n", TRUE},
         {"pub/a.img.sha256", SUM "  a-Build7.img\n" OTHER "  a-Build8.img\n", FALSE},
         {"pub/a.img.sha256", SUM "  a.img.sig\n" MD5 "  a.img\n", FALSE},
