@@ -140,7 +140,7 @@ probe_curlrc() {
     [ -n "$installed" ] && dpkg --compare-versions "$installed" lt 0.6.0~ || return 0
     options=$(sed -En -e 's/^[[:space:]]*(--)?([[:alpha:]][[:alnum:].-]*).*/\2/p;t' \
         -e 's/^[[:space:]]*(-[46LSfgknpsv]*[[:alpha:]]?).*/\1/p' /root/.curlrc | sort -u)
-    decisive='cacert|capath|crlfile|pinnedpubkey|interface|resolve|connect-to'
+    decisive='(proxy-)?(cacert|capath)|crlfile|pinnedpubkey|interface|resolve|connect-to'
     [ -e /run/gantry-proxy ] || decisive="$decisive|proxy|noproxy|socks.*|-.*x"
     printf '%s\n' "$options" | say_each curlrc
     printf '%s\n' "$options" | grep -xE "$decisive" | say_each curlrc_decisive

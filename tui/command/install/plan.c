@@ -301,8 +301,9 @@ static void check_curlrc(HostInstallPlan *machine)
         machine,
         "its downloads would take another route or trust other servers without "
         "these options of /root/.curlrc: %s. Set a proxy with gantry cluster settings "
-        "http_proxy=URL, add an authority with update-ca-certificates (or as "
-        "http_ca after the upgrade), and comment those lines out",
+        "http_proxy=URL no_proxy=LIST, and list your own buckets and backup servers there. "
+        "Add an authority with update-ca-certificates. Then comment those lines out. For "
+        "SOCKS, see the changelog",
         decisive);
 }
 
