@@ -23,7 +23,10 @@ if build_agent
   foreach file : [['gantryd.yaml', 'gantry/gantryd.yaml'],
                   ['pam_gantry', 'pam.d/gantry'],
                   ['profile_gantry.sh', 'profile.d/gantry.sh'],
-                  ['sshd_gantry.conf', 'ssh/sshd_config.d/gantry.conf']]
+                  ['sshd_gantry.conf', 'ssh/sshd_config.d/gantry.conf'],
+                  # For a file in /usr/lib/sysctl.d, dpkg has all settings applied again. That would
+                  # undo what other programs have set since the boot, such as forwarding.
+                  ['sysctl.conf', 'sysctl.d/00-gantry.conf']]
     meson.add_install_script('install-etc.sh', meson.current_source_dir() / file[0],
       sysconfdir / file[1])
   endforeach
@@ -55,8 +58,6 @@ if build_agent
   install_data('vz-directory', install_dir: get_option('prefix') / 'lib/gantry',
     install_mode: 'rwxr-xr-x')
   install_data('gantry-no-keyctl.seccomp', install_dir: get_option('datadir') / 'lxc/config')
-  install_data('sysctl.conf', rename: '00-gantry.conf',
-    install_dir: get_option('prefix') / 'lib/sysctl.d')
   install_data('gantry.sysusers', rename: 'gantry.conf',
     install_dir: get_option('prefix') / 'lib/sysusers.d')
   foreach unit : ['gantryd.service', 'gantry-api.service', 'gantry-firewall.service',

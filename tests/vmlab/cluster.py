@@ -267,10 +267,13 @@ def upgrade(given):
     today = output("dpkg-deb", "-f", next(debs.glob("gantry-agent_*.deb")), "Version")
     agent = "systemctl show --property MainPID --value gantryd"
     before, agents = count(), everywhere(agent)
+    everywhere("echo net.ipv4.ip_forward=0 >/etc/sysctl.d/50-own.conf; sysctl -q net.ipv4.ip_forward=1")
 
     gantry("the same command upgrades Gantry", "install", *NODES, "--packages", debs, "--yes")
     same(f"both have {today}", [today] * 2, versions())
     check("and new agents", all(now not in ("", "0", then) for now, then in zip(everywhere(agent), agents)))
+    same("forwarding that was turned on since the boot stays on", ["1"] * 2,
+         everywhere("sysctl -n net.ipv4.ip_forward"))
     same("no unit has failed", ["running"] * 2, everywhere("systemctl is-system-running --wait"))
     check_nodes()
     counts_on(before)

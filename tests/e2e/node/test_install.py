@@ -30,8 +30,8 @@ AGENT_FILES = """\
 644 etc/pam.d/gantry
 644 etc/profile.d/gantry.sh
 644 etc/ssh/sshd_config.d/gantry.conf
+644 etc/sysctl.d/00-gantry.conf
 644 usr/lib/gantry/ceph-mgr/bcrypt.py
-644 usr/lib/sysctl.d/00-gantry.conf
 644 usr/lib/systemd/system-preset/60-gantry.preset
 644 usr/lib/systemd/system/ceph-mgr@.service.d/gantry.conf
 644 usr/lib/systemd/system/gantry-api.service

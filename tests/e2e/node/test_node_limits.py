@@ -62,7 +62,7 @@ def test(lab):
     rpc = lab.start_agent()
     lab.gantry("storage", "add", "local", "dir", "--path", "/var/lib/libvirt/images")
     default = lab.run("sysctl", "-n", "kernel.keys.maxkeys")
-    doctor.write(lab, "/run/sysctl.d/00-gantry.conf", LIMITS.read_text())
+    doctor.write(lab, "/etc/sysctl.d/00-gantry.conf", LIMITS.read_text())
     lab.sh("""echo vm.max_map_count=70000 >/etc/sysctl.d/10-own.conf &&
         /lib/systemd/systemd-sysctl --prefix=kernel.keys --prefix=fs.inotify --prefix=vm.max_map_count""")
     lab.sh("mkdir /run/gantry-host && gantryd prepare-host")
