@@ -198,13 +198,22 @@ void http_ca_apply(const HttpTransfer *transfer)
 
 /* ---- for other programs ---- */
 
+/* Go's library still reads the node's directory of certificates beside that file. */
+GStrv http_ca_get_variables(void)
+{
+    if (access(AUTHORITIES, R_OK) != 0)
+        return NULL;
+    return g_environ_setenv(NULL, "SSL_CERT_FILE", AUTHORITIES, TRUE);
+}
+
 GStrv http_proxy_get_variables(void)
 {
     g_auto(GStrv) settings = read_settings();
     if (!settings)
         return NULL;
 
-    GStrv variables = g_environ_setenv(NULL, "HTTP_PROXY", settings[PROXY], TRUE);
+    GStrv variables = http_ca_get_variables();
+    variables = g_environ_setenv(variables, "HTTP_PROXY", settings[PROXY], TRUE);
     variables = g_environ_setenv(variables, "HTTPS_PROXY", settings[PROXY], TRUE);
     return g_environ_setenv(variables, "NO_PROXY", settings[EXCEPTIONS], TRUE);
 }

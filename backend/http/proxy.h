@@ -22,6 +22,7 @@ gboolean http_proxy_publish(const char *proxy, const char *exceptions, GError **
 gboolean http_ca_check_setting(const char *certificates, GError **error);
 gboolean http_ca_publish(const char *certificates, GError **error);
 
-/* For programs that download by themselves: returns the proxy for the web as a new list of
- * NAME=VALUE, or NULL if their environment decides. */
+/* For programs that download by themselves: a new list of NAME=VALUE with the authorities, or
+ * with them and the proxy. NULL if the cluster has no http_ca, or no http_proxy. */
+GStrv http_ca_get_variables(void);
 GStrv http_proxy_get_variables(void);

@@ -53,6 +53,24 @@ def proxies(lab, rpc):
     rpc.call("cluster.settings_set", unset=["http_proxy"])
 
 
+def private_authority(lab, rpc):
+    lab.sh("""set -e; cd /srv/local/oci
+        openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=registry -addext subjectAltName=IP:127.0.0.1 \\
+            -keyout key -out certificate 2>/dev/null
+        echo "{version: 0.1, storage: {inmemory: {}},
+            http: {addr: '127.0.0.1:5443', tls: {certificate: $PWD/certificate, key: $PWD/key}}}" >secure.yml
+        docker-registry serve secure.yml >secure.log 2>&1 &""")
+    lib.until(lambda: lab.run("ss", "-Hltn", "sport = 5443"), "the registry with TLS listens")
+    image = "docker://127.0.0.1:5443/web:1"
+    lab.run("skopeo", "copy", "--dest-tls-verify=false", "oci:/srv/local/oci/web:1", image)
+
+    params = {"type": "ct", "name": "secure", "bridge": "none", "template": image}
+    lib.refused("a registry's unknown authority is refused", "failed", "certificate", rpc, "guest.create", **params)
+    rpc.call("cluster.settings_set", http_ca=lab.run("cat", "/srv/local/oci/certificate"))
+    done("the cluster's is trusted", rpc, "guest.create", **params)
+    rpc.call("cluster.settings_set", unset=["http_ca"])
+
+
 def test(lab):
     def page(address):
         return lab.try_run("busybox", "wget", "-Y", "off", "-qO-", f"http://{address}/").stdout.strip()
@@ -98,6 +116,7 @@ def test(lab):
             "1 uid=33(app) gid=44(app) groups=44(app),55(ssl)",
             lambda: lab.try_run("lxc-attach", "-n", "s6", "--", "/bin/busybox", "cat", "/dev/shm/pid").stdout.strip())
     proxies(lab, rpc)
+    private_authority(lab, rpc)
 
 
 lib.run(test)

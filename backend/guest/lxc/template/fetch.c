@@ -347,18 +347,24 @@ static gboolean pull_image(LxcFetch *fetch, GError **error)
     return run_skopeo(fetch, argv, SUBPROCESS_NULL, error);
 }
 
+static gboolean pull_image_with(LxcFetch *fetch, GStrv variables, GError **error)
+{
+    subprocess_set_thread_variables((const char *const *)variables);
+    const gboolean pulled = pull_image(fetch, error);
+    subprocess_set_thread_variables(NULL);
+    return pulled;
+}
+
 /* A registry of the site may be out of the proxy's reach, so the direct way is tried too. */
 static gboolean pull_image_by_any_route(LxcFetch *fetch, GError **error)
 {
+    g_auto(GStrv) direct = http_ca_get_variables();
     g_auto(GStrv) proxy = http_proxy_get_variables();
     if (!proxy)
-        return pull_image(fetch, error);
+        return pull_image_with(fetch, direct, error);
 
     g_autoptr(GError) failure = NULL;
-    subprocess_set_thread_variables((const char *const *)proxy);
-    const gboolean pulled = pull_image(fetch, &failure);
-    subprocess_set_thread_variables(NULL);
-    if (pulled)
+    if (pull_image_with(fetch, proxy, &failure))
         return TRUE;
     if (wire_error_code(failure) == WIRE_ERROR_LIMIT)
         return wire_pass(error, &failure);
@@ -368,7 +374,7 @@ static gboolean pull_image_by_any_route(LxcFetch *fetch, GError **error)
     g_autofree char *reason = describe_failure(fetch->template, failure->message);
     job_warn(fetch->job, "cannot fetch the image through the proxy, so trying without it: %s",
              reason);
-    return pull_image(fetch, error);
+    return pull_image_with(fetch, direct, error);
 }
 
 gboolean lxc_fetch_run(LxcFetch *fetch, GError **error)
