@@ -60,7 +60,10 @@ static char *describe_cause(const HttpTransfer *transfer, const Cause *cause)
 
     const char *detail = *transfer->detail ? transfer->detail : curl_easy_strerror(cause->code);
     if (cause->failure == HTTP_UNTRUSTED)
-        return g_strdup_printf("the server's certificate is not trusted (%s)", detail);
+        return g_strdup_printf(
+            "the server's certificate is not trusted (%s): check its dates and its chain, or "
+            "give its authority as the cluster setting http_ca",
+            detail);
     if (cause->code == CURLE_SSL_CONNECT_ERROR)
         return g_strdup_printf("TLS failed: %s", detail);
     return g_strdup(detail);

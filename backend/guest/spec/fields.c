@@ -130,11 +130,11 @@ static gboolean check_ssh_keys(WireStrings keys, GError **error)
     for (gsize i = 0; i < keys.count; i++) {
         const char *line = wire_strings_get_nth(keys, i);
         if (!ssh_key_is_comment(line) && !ssh_key_is_present(line))
-            return wire_fail_field(
-                error, WIRE_ERROR_PARAMS, "sshkeys",
-                "SSH key %zu is not a public key: give a line such as 'ssh-ed25519 AAAA...', "
-                "or the path of a .pub file that begins with /, ./ or ~/",
-                i + 1);
+            return wire_fail_field(error, WIRE_ERROR_PARAMS, "sshkeys",
+                                   "SSH key %zu is not a public key: give each on one line, "
+                                   "such as 'ssh-ed25519 AAAA...', "
+                                   "or the path of a .pub file that begins with /, ./ or ~/",
+                                   i + 1);
     }
     return TRUE;
 }
