@@ -171,9 +171,10 @@ static StoreTransaction *build_remove_role_transaction(const Store *store, gpoin
 
     const char *path = json_object_iter_key(json_object_iter(paths)); /* the only one */
     if (!store_get(store, path))
-        return wire_fail_field_null(
-            error, WIRE_ERROR_NOT_FOUND, "who",
-            "%s has no role assigned in the cluster's configuration store", request->object);
+        return wire_fail_field_null(error, WIRE_ERROR_NOT_FOUND, "who",
+                                    "%s has no such role in the cluster; one in a node's "
+                                    "/etc/gantry/gantryd.yaml is removed there",
+                                    request->object);
     if (!check_revision(store, request, path, error))
         return NULL;
 
@@ -182,46 +183,101 @@ static StoreTransaction *build_remove_role_transaction(const Store *store, gpoin
     return transaction;
 }
 
-/* Returns a warning if the user or group cannot use the role on this node. That is not an
- * error: the account may be created later, or exist on other nodes. data: the user or group,
- * this node, and the group of the agent's socket. */
-static gpointer describe_unusable_account(gpointer data, GError **error)
+/* What the user database says of a role's holder. identity: NULL for a group. */
+typedef struct {
+    Identity *identity;
+    char *warning;
+} Account;
+
+static void account_free(gpointer data)
 {
-    const AccountCheck check = account_check(data);
-    const char *who = check.who, *node = check.node, *needed = check.group;
+    Account *account = data;
+    if (!account)
+        return;
+
+    identity_free_rpc_caller(account->identity);
+    g_free(account->warning);
+    g_free(account);
+}
+
+/* Returns a warning if the user or group cannot use the role on this node. That is not an
+ * error: the account may be created later, or exist on other nodes. */
+static char *describe_unusable_account(const AccountCheck *check, const Identity *identity)
+{
+    const char *who = check->who, *node = check->node, *needed = check->group;
     g_autofree char *buffer = g_malloc(ENTRY_MAX);
     struct passwd user, *found_user = NULL;
     struct group group, *found_group = NULL;
 
-    if (*who == '@')
+    if (!identity)
         return getgrnam_r(who + 1, &group, buffer, ENTRY_MAX, &found_group) == 0 && !found_group
-                   ? json_sprintf("%s has no group %s: create it with addgroup %s", node,
-                                  who + 1, who + 1)
+                   ? g_strdup_printf("%s has no group %s: create it with addgroup %s", node,
+                                     who + 1, who + 1)
                    : NULL;
 
     const gboolean is_missing =
         getpwnam_r(who, &user, buffer, ENTRY_MAX, &found_user) == 0 && !found_user;
-    if (is_missing && check.has_token)
+    if (is_missing && check->has_token)
         return NULL; /* a token needs no account */
     if (is_missing)
-        return json_sprintf("%s has no user %s: create it with 'gantry user add', or on each "
-                            "node with adduser %s. A program needs only a token: 'gantry token "
-                            "add NAME --user %s'",
-                            node, who, who, who);
+        return g_strdup_printf(
+            "%s has no user %s: create it with 'gantry user add', or on each "
+            "node with adduser %s. A program needs only a token: 'gantry token "
+            "add NAME --user %s'",
+            node, who, who, who);
 
-    g_autoptr(Identity) identity = identity_resolve_user_name(who, WIRE_ROLE_ADMIN);
     if (!needed || identity_is_root_account(identity->uid) ||
         g_strv_contains((const char *const *)identity->groups, needed))
         return NULL;
-    return json_sprintf(
+    return g_strdup_printf(
         "%s can't reach the agent on %s until it is in the group %s: adduser %s %s", who, node,
         needed, who, needed);
 }
 
-static void on_account_checked(gpointer warning, const GError *error, gpointer request)
+static gpointer look_up_account(gpointer data, GError **error)
 {
-    request_reply_with_result(request, warning ? json_pack("{s:[o]}", "warnings", warning)
-                                               : json_object());
+    const AccountCheck check = account_check(data);
+    Account *account = g_new0(Account, 1);
+    if (*check.who != '@')
+        account->identity = identity_resolve_user_name(check.who, WIRE_ROLE_ADMIN);
+
+    account->warning = describe_unusable_account(&check, account->identity);
+    return account;
+}
+
+/* Roles add up, so one on a pool or a guest does not confine a user who has a wider one. */
+static void warn_of_wider_role(Request *request, const Identity *identity)
+{
+    const Agent *agent = request->agent;
+    const RoleSetParams params = role_set_params(request->params);
+    if (!params.pool && !params.guest && !params.guests.count)
+        return;
+
+    const WireRole in_file = identity_role_from_config(identity, agent->config);
+    if (in_file != WIRE_ROLE_NONE && !identity_is_root_account(identity->uid))
+        request_warn(request,
+                     "%s stays %s of all guests, by /etc/gantry/gantryd.yaml on %s: to confine "
+                     "the user, remove that role on each node",
+                     params.who, wire_role_name(in_file), agent->node);
+
+    const WireRole stored = roles_effective_role(agent->store, identity, NULL);
+    if (stored != WIRE_ROLE_NONE)
+        request_warn(request,
+                     "%s stays %s of all guests, by a role of the user or a group: to confine "
+                     "the user, see 'gantry role ls'",
+                     params.who, wire_role_name(stored));
+}
+
+static void on_account_checked(gpointer result, const GError *error, gpointer request)
+{
+    Account *account = result;
+    if (account && account->warning)
+        request_warn(request, "%s", account->warning);
+    if (account && account->identity)
+        warn_of_wider_role(request, account->identity);
+
+    account_free(account);
+    request_reply_with_result(request, json_object());
 }
 
 static gboolean has_token(const Store *store, const char *who)
@@ -244,10 +300,10 @@ static void on_role_stored(guint64 revision, const GError *error, gpointer user)
     else
         worker_submit(request->agent->workers, &(WorkerJob){.key = "accounts",
                                                             .deadline = LOOK_UP_DEADLINE,
-                                                            .run = describe_unusable_account,
+                                                            .run = look_up_account,
                                                             .data = account_check_json(&check),
                                                             .free_data = wire_json_free,
-                                                            .free_result = wire_json_free,
+                                                            .free_result = account_free,
                                                             .done = on_account_checked,
                                                             .user = request});
 }

@@ -132,6 +132,10 @@ def test(lab):
     holds("a role for nobody warns", "Warning: node1 has no user nobdy", run("role set nobdy viewer").stderr)
     holds("so does one who can't come in", "adduser outsider gantry", run("role set outsider viewer").stderr)
     same("and no other", "", run("role set operator operator").stderr)
+    wider = run("role set operator admin --pool shop").stderr
+    holds("a role on a pool names the wider one in the node's file", "by /etc/gantry/gantryd.yaml on node1", wider)
+    holds("and in the cluster", "stays operator of all guests, by a role", wider)
+    out("role rm operator --pool shop")
     jobs = lab.sh("gantry backup job-add nightly 02:30 --guests web >/dev/null && gantry backup jobs")
     check("a new job has its next time at once", re.search(r"\d{4}-\d\d-\d\d 02:30:00", jobs), jobs)
     out("backup job-rm nightly")
