@@ -23,6 +23,7 @@ enum {
     RESET_ECHO = 5,     /* firmware resets the machine again as part of one boot */
     REBOOT_DELAY = 300, /* a guest may obey guest.reboot so long after the task has ended */
     BOOT_DELAY = 300,   /* libvirt and LXC start their guests so long after the agent */
+    FIGURES_STEP = 60,  /* seconds; a guest's figures can begin so long before its start */
     TICKS_PER_RENEWAL = 12,
     SAVE_DEADLINE = 30000, /* ms */
 };
@@ -263,6 +264,14 @@ static double choose_time(const Sighting *seen, PowerChange change)
     return MAX(has_own_time ? (double)started : read_clock(), seen->before.time + MOMENT);
 }
 
+/* A guest that starts here for the first time, as after a failover, has not run here before. */
+static double find_stop_before(const Sighting *seen, PowerChange change, double time)
+{
+    if (change != POWER_START)
+        return 0;
+    return seen->before.time ? seen->before.time : time - FIGURES_STEP;
+}
+
 static void record_change(const Sighting *seen, PowerChange change)
 {
     PowerLog *log = seen->log;
@@ -279,10 +288,11 @@ static void record_change(const Sighting *seen, PowerChange change)
                                   !seen->is_late && count_oom_kills() > log->oom_kills[1]};
 
     g_autofree char *cause = power_describe_change(&facts);
+    const double time = choose_time(seen, change);
     const LastChange last = {.runs = change != POWER_STOP,
                              .pid = summary->pid,
-                             .time = choose_time(seen, change),
-                             .stopped = change == POWER_START ? seen->before.time : 0,
+                             .time = time,
+                             .stopped = find_stop_before(seen, change, time),
                              .cause = cause,
                              .user = task ? task->owner : NULL,
                              .task = task ? task->id : NULL,

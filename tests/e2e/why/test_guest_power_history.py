@@ -147,6 +147,17 @@ def tenants(lab):
     check("but not her", "anna" not in str(seen), seen)
 
 
+def before_first_start(lab):
+    """As on the node that takes a guest over."""
+    rpc = lab.rpc()
+    before = int(time.time()) - 1
+    container(rpc, "newcomer", start=True)
+    lib.until(lambda: "no figures" not in rpc.call("guest.why", guest="newcomer", at=int(time.time()))["text"],
+              "it has figures")
+    same("a node does not vouch for a guest before it has run there", "unknown",
+         rpc.call("guest.why", guest="newcomer", at=before)["cause"])
+
+
 def obstacle(lab):
     rpc = lab.rpc()
     lab.run("ip", "link", "add", "gone", "up", "type", "bridge")
@@ -188,5 +199,5 @@ def power_cut(lab):
             lambda: causes(rpc, "victim"))
 
 
-lib.run_cases([of_container, of_vm, without_agent, loop, tenants, obstacle, out_of_memory, migration, power_cut],
-              nodes=2, cluster=True, prepare=media)
+lib.run_cases([of_container, of_vm, without_agent, loop, tenants, before_first_start, obstacle, out_of_memory,
+               migration, power_cut], nodes=2, cluster=True, prepare=media)
