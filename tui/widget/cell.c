@@ -186,7 +186,7 @@ static const char *state_name_of_connected_node(const ModelNode *node)
     if (node->drivers)
         return "degraded";
     if (node->maintenance == TRUE)
-        return "drained";
+        return node->running > 0 ? "draining" : "drained";
     return node->ready ? "up" : "reading";
 }
 
