@@ -182,11 +182,12 @@ gboolean guest_delete_run(const TaskRequest *request, const Job *job, json_t **r
         return FALSE;
     const json_t *orphans = json_object_get(plan, "orphans");
     if (guest_quota_has_disk_limit(request) && json_array_size(orphans))
-        return wire_fail(error, WIRE_ERROR_LIMIT,
-                         "cannot delete %s and keep its volumes, because its pool has a disk "
-                         "quota: add --all-disks and --unused. Give a borrowed volume back "
-                         "first, or name it with --disks",
-                         request->name);
+        return wire_fail(
+            error, WIRE_ERROR_LIMIT,
+            "cannot delete %s and keep its volumes, because its pool has a disk "
+            "quota: add --all-disks and --unused. If it has borrowed a volume, give that back "
+            "first, or name it with --disks",
+            request->name);
 
     TaskRequest for_driver = *request;
     for_driver.params = json_object_get(plan, "params");

@@ -86,6 +86,7 @@ def authorities(lab):
         same(f"{what} is no authority", "http_ca", rpc.refusal("cluster.settings_set", http_ca=text).field)
 
     lab.gantry("cluster", "settings", f"http_ca={certificate}")
+    lib.holds("the table of settings has its first line", "CERTIFICATE----- ...", lab.gantry("cluster", "settings"))
     same("the cluster's authority is trusted", 150_000, result_of(rpc.task("image.probe", url=url))["size"])
     refused("a list of keys has a limit", "failed", "64", rpc, "node.key_add", key=url)
     rpc.call("cluster.settings_set", unset=["http_ca"])

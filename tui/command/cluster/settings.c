@@ -17,6 +17,16 @@ static const CommandColumn columns[] = {{"name", "SETTING"},
                                         {"help", "WHAT IT IS"},
                                         {NULL}};
 
+/* A certificate or long notes would make each row as wide as their whole text. */
+static json_t *shorten_value(json_t *value)
+{
+    const char *text = json_string_value(value);
+    const char *end = text ? strchr(text, '\n') : NULL;
+    if (!end || !end[1])
+        return json_incref(value);
+    return json_sprintf("%.*s ...", (int)(end - text), text);
+}
+
 /* Lists the settings in the order of the method's parameters, which supply the descriptions. */
 static json_t *build_setting_rows(const WireMethod *method, ClusterSettingsResult answer)
 {
@@ -24,9 +34,10 @@ static json_t *build_setting_rows(const WireMethod *method, ClusterSettingsResul
     for (const WireParameter *p = method->parameters; p && p->name; p++) {
         json_t *value = json_object_get(answer.settings, p->name);
         if (value)
-            json_array_append_new(
-                rows, json_pack("{s:s,s:O,s:b,s:s}", "name", p->name, "value", value, "set",
-                                wire_strings_contain(answer.set, p->name), "help", p->help));
+            json_array_append_new(rows, json_pack("{s:s,s:o,s:b,s:s}", "name", p->name, "value",
+                                                  shorten_value(value), "set",
+                                                  wire_strings_contain(answer.set, p->name),
+                                                  "help", p->help));
     }
     return rows;
 }
