@@ -208,6 +208,8 @@ static const ObjectField event_fields[] = {
     {"code", "string", NULL,
      "task-failed, alarm-raised, alarm-cleared or other; null if it was logged without one"},
     {"who", "string", NULL, "the user who caused the event, if any"},
+    {"task", "string", NULL, "the task whose end it reports, if any"},
+    {"storages", "strings", NULL, "with task: the storages that its parameters or result name"},
     {"output", "string", NULL, "the guest's last lines, for those who may read its log"},
     {NULL, NULL, NULL, NULL},
 };

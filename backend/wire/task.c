@@ -1,5 +1,8 @@
 #include "backend/wire/task.h"
 
+#include "backend/wire/message.h"
+#include "backend/wire/method.h"
+
 #include <string.h>
 
 #define STAMP_LENGTH 22 /* the length of 20261123T101500.123456 */
@@ -108,4 +111,30 @@ char *task_id_new(gint64 microseconds, const char *node)
 gboolean task_is_partial(const json_t *task)
 {
     return json_is_true(json_object_get(task, "partial"));
+}
+
+/* text is STORAGE, STORAGE:VOLUME or NULL. */
+static void add_storage(json_t *storages, const char *text)
+{
+    if (!text || !*text)
+        return;
+
+    g_autofree char *name = g_strndup(text, strcspn(text, ":"));
+    if (!wire_array_has(storages, name))
+        wire_array_add(storages, name);
+}
+
+json_t *task_list_storages(const char *method, const json_t *params, const json_t *result)
+{
+    json_t *storages = json_array();
+    const WireMethod *found = wire_method_find(method);
+    for (const WireParameter *row = found ? found->parameters : NULL; row && row->name; row++) {
+        const char *value = wire_get_string(params, row->name, "");
+        const gboolean is_volume = g_str_equal(row->name, "volume") && strchr(value, ':');
+        if (is_volume || row->names == WIRE_NAMES_STORAGE || g_str_equal(row->name, "storage"))
+            add_storage(storages, value);
+    }
+
+    add_storage(storages, wire_get_string(result, "storage", NULL));
+    return storages;
 }

@@ -34,12 +34,21 @@ WIRE_STRUCT(TaskReply, task_reply, TASK_REPLY)
 /* Messages for the user, which any reply or task result may have. kept: paths that were not
  * deleted, as in guest.removal. pending: changes that wait for a guest's next start.
  * unrecorded: why the task may be missing from the history. shortfalls: what a task that was
- * done in part lacks; its error has the same texts. */
+ * done in part lacks; its error has the same texts. silent: why storages could not be listed,
+ * by name. */
 #define RESULT_NOTES(X)                                                                        \
     X(STRINGS, warnings)                                                                       \
     X(STRINGS, shortfalls)                                                                     \
-    X(STRINGS, remarks) X(JSON, kept) X(STRINGS, pending) X(STRING, unrecorded)
+    X(STRINGS, remarks) X(JSON, kept) X(STRINGS, pending) X(STRING, unrecorded) X(JSON, silent)
 WIRE_STRUCT(ResultNotes, result_notes, RESULT_NOTES)
+
+/* The reply of any method that a parameter's `offers` names. */
+#define OFFERS_REPLY(X) X(JSON, offers)
+WIRE_STRUCT(OffersReply, offers_reply, OFFERS_REPLY)
+
+/* Returns a new array of the storages that a call names, also as part of a volume's name, or
+ * that its result names. params and result may be NULL. */
+json_t *task_list_storages(const char *method, const json_t *params, const json_t *result);
 
 /* Identifiers: time with microseconds, a dash, the node (letters, digits, - and
  * .). They sort by time and are safe as file names. */

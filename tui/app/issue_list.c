@@ -260,26 +260,23 @@ double issue_list_last_session_end_time(const IssueList *self)
 ModelObject *issue_list_find_affected_object(const IssueList *self, const json_t *issue)
 {
     static const ObjectKind kinds[] = {OBJECT_GUEST, OBJECT_NODE, OBJECT_STORAGE, OBJECT_LINK};
-    const char *id = wire_get_string(issue, "object", NULL);
-    guint reporter = (guint)wire_get_integer(issue, "teller", 0);
+    const Issue line = issue_of(issue);
 
     ModelObject *found = NULL;
-    for (size_t i = 0; id && !found && i < G_N_ELEMENTS(kinds); i++)
-        found = model_find_object(self->model, reporter, kinds[i], id);
+    for (size_t i = 0; line.given.object && !found && i < G_N_ELEMENTS(kinds); i++)
+        found = model_find_object(self->model, (guint)line.teller, kinds[i], line.object);
 
-    ModelNode *node =
-        json_object_get(issue, "teller") ? model_node_at(self->model, reporter) : NULL;
+    ModelNode *node = line.given.teller ? model_node_at(self->model, (guint)line.teller) : NULL;
     return found ? found : node ? &node->base : NULL;
 }
 
 /* Returns the node on which root must run the issue's command, or NULL. */
 static const ModelNode *find_node_for_remedy_command(const IssueList *self, const json_t *issue)
 {
-    const ModelNode *node =
-        model_node_by_name(self->model, wire_get_string(issue, "run_on", ""));
-    return node && json_object_get(issue, "command") && !self->console->options->readonly
-               ? node
-               : NULL;
+    const Issue line = issue_of(issue);
+    if (!line.run_on || !line.command || self->console->options->readonly)
+        return NULL;
+    return model_node_by_name(self->model, line.run_on);
 }
 
 /* Returns the issue's object, or NULL if it has none and only its details can be shown. */
@@ -290,26 +287,27 @@ static const ModelObject *find_openable_object_of_issue(const IssueList *self,
     if (console_current_view(self->console)->class->where & IN_OBJECT) /* it is open already */
         return NULL;
 
-    return object && (object->kind != OBJECT_NODE ||
-                      g_strcmp0(((const ModelNode *)object)->name,
-                                wire_get_string(issue, "object", NULL)) == 0)
-               ? object
-               : NULL;
+    if (!object || object->kind != OBJECT_NODE)
+        return object;
+
+    const char *node = ((const ModelNode *)object)->name;
+    return g_strcmp0(node, issue_of(issue).object) == 0 ? object : NULL;
 }
 
 static const ModelObject *find_task_with_log_of_issue(const IssueList *self,
                                                       const json_t *issue)
 {
-    return model_find_object(self->model, (guint)wire_get_integer(issue, "log_node", 0),
-                             OBJECT_TASK, wire_get_string(issue, "log", ""));
+    const Issue line = issue_of(issue);
+    return model_find_object(self->model, (guint)line.log_node, OBJECT_TASK,
+                             WIRE_OR(line, log, ""));
 }
 
 static CommandLine *resolve_remedy(const IssueList *self, const json_t *issue)
 {
-    const json_t *remedy = json_object_get(issue, REMEDY_MEMBER);
+    const json_t *remedy = issue_of(issue).remedy_call;
     const ModelObject *subject = issue_list_find_affected_object(self, issue);
 
-    g_autoptr(CommandLine) line = json_object_get(issue, "tasks")
+    g_autoptr(CommandLine) line = issue_of(issue).tasks
                                       ? remedy_resolve_for_error(self->model, remedy, subject)
                                       : remedy_resolve(self->model, remedy, subject);
     if (!line || !remedy_is_permitted(self->console, remedy, line))
@@ -320,14 +318,15 @@ static CommandLine *resolve_remedy(const IssueList *self, const json_t *issue)
 /* Returns false if the issue has no page of its own. */
 static bool open_incident_page(const IssueList *self, const json_t *issue)
 {
+    const Issue line = issue_of(issue);
     const SectionRow *row = section_list_all_ui_views();
-    while (row->view && g_strcmp0(row->view->name, wire_get_string(issue, "page", "")) != 0)
+    while (row->view && g_strcmp0(row->view->name, WIRE_OR(line, page, "")) != 0)
         row++;
     if (!row->view)
         return false;
 
-    const char *storage = wire_get_string(issue, "storage", "");
-    InventoryRef subject = {.node = (guint)wire_get_integer(issue, "teller", 0),
+    const char *storage = WIRE_OR(line, storage, "");
+    InventoryRef subject = {.node = (guint)line.teller,
                             .kind = *storage ? OBJECT_STORAGE : OBJECT_NODE};
     g_strlcpy(subject.id, storage, sizeof subject.id);
     console_open_view(self->console, row->view, row->view->top ? NULL : &subject);
@@ -342,8 +341,8 @@ static bool leads_to_snapshot_jobs(const CommandLine *remedy)
 
 const char *issue_list_get_enter_key_label(const IssueList *self, const json_t *issue)
 {
-    if (json_object_get(issue, "page"))
-        return json_object_get(issue, "storage") ? "what fills it" : "its guests";
+    if (issue_of(issue).page)
+        return issue_of(issue).storage ? "what fills it" : "its guests";
 
     g_autoptr(CommandLine) remedy = resolve_remedy(self, issue);
     if (remedy && remedy->action == action_find("schedule.run"))
@@ -362,9 +361,10 @@ const char *issue_list_get_enter_key_label(const IssueList *self, const json_t *
 char *issue_list_describe_remedy(const IssueList *self, const json_t *issue)
 {
     g_autoptr(CommandLine) call = resolve_remedy(self, issue);
-    const char *words = wire_get_string(issue, "hint", wire_get_string(issue, "remedy", NULL));
-    const bool is_on_enter = (call && call->action) || leads_to_snapshot_jobs(call) ||
-                             json_object_get(issue, "page");
+    const Issue line = issue_of(issue);
+    const char *words = WIRE_OR(line, hint, line.remedy);
+    const bool is_on_enter =
+        (call && call->action) || leads_to_snapshot_jobs(call) || line.page;
     if (words && !is_on_enter)
         return g_strndup(words, strcspn(words, ";"));
     return g_strconcat("Enter: ", issue_list_get_enter_key_label(self, issue), NULL);
@@ -372,27 +372,27 @@ char *issue_list_describe_remedy(const IssueList *self, const json_t *issue)
 
 void issue_list_describe_issue(const json_t *issue, Page *out)
 {
-    static const char *const facts[][2] = {{"node", "Node"},
-                                           {"remedy", "Remedy"},
-                                           {"command", "Command"},
-                                           {"run_on", "As root on"}};
+    const Issue line = issue_of(issue);
+    const char *const facts[][2] = {{"Node", WIRE_OR(line, node, NULL)},
+                                    {"Remedy", line.remedy},
+                                    {"Command", line.command},
+                                    {"As root on", line.run_on}};
 
     for (size_t i = 0; i < G_N_ELEMENTS(facts); i++)
-        if (wire_get_string(issue, facts[i][0], NULL))
-            page_add_label_and_value(out, facts[i][1],
-                                     wire_get_string(issue, facts[i][0], NULL));
-    JSON_EACH (detail, json_object_get(issue, "also"))
+        if (facts[i][1])
+            page_add_label_and_value(out, facts[i][0], facts[i][1]);
+    JSON_EACH (detail, line.also)
         page_add_label_and_value(out, "Also", json_string_value(detail));
 }
 
 static void show_details(const IssueList *self, const json_t *issue)
 {
     g_autoptr(Page) page = page_new(screen_glyphs(self->console->screen));
-    page_add_line(page, ROLE_TITLE, wire_get_string(issue, "text", ""));
+    const Issue line = issue_of(issue);
+    page_add_line(page, ROLE_TITLE, line.text);
     issue_list_describe_issue(issue, page);
-    if (json_object_get(issue, "object"))
-        activity_show_events_about_object(self->model, wire_get_string(issue, "object", ""),
-                                          page);
+    if (line.given.object)
+        activity_show_events_about_object(self->model, line.object, page);
     list_show_text_dialog(self->console, "Details", page);
 }
 
@@ -408,8 +408,7 @@ static void run_issue_default_action(const IssueList *self, const json_t *issue)
     if (remedy)
         command_line_run(self->console, remedy, false);
     else if (shell)
-        console_open_shell_with_input(self->console, shell,
-                                      wire_get_string(issue, "command", ""));
+        console_open_shell_with_input(self->console, shell, issue_of(issue).command);
     else if (object)
         console_open_object(self->console, object);
     else
@@ -418,7 +417,7 @@ static void run_issue_default_action(const IssueList *self, const json_t *issue)
 
 static bool can_dismiss_for_all(const IssueList *self, const json_t *issue)
 {
-    JSON_MEMBERS (id, index, json_object_get(issue, "tasks")) {
+    JSON_MEMBERS (id, index, issue_of(issue).tasks) {
         const ModelNode *node = model_node_at(self->model, (guint)json_integer_value(index));
         if (!node)
             return false;
@@ -444,7 +443,7 @@ static void on_task_dismissed(const json_t *result, const GError *error, gpointe
 
 static void dismiss_tasks(const IssueList *self, const json_t *issue)
 {
-    JSON_MEMBERS (id, node, json_object_get(issue, "tasks"))
+    JSON_MEMBERS (id, node, issue_of(issue).tasks)
         (void)cluster_call(self->cluster, (guint)json_integer_value(node), "task.dismiss",
                            json_pack("{s:s}", "task", id), DEADLINE, on_task_dismissed,
                            self->console);
@@ -470,23 +469,24 @@ static void hide_line(IssueList *self, const json_t *issue)
 /* A standalone node has its own acceptances. */
 static guint choose_node_to_accept(const IssueList *self, const json_t *issue)
 {
+    const Issue line = issue_of(issue);
     const ModelNode *teller =
-        model_node_at(self->model, (guint)wire_get_integer(issue, "teller", MODEL_NODES_MAX));
+        model_node_at(self->model, (guint)WIRE_OR(line, teller, MODEL_NODES_MAX));
     return teller && !teller->cluster ? teller->base.node : CALL_ANY_NODE;
 }
 
 static void dismiss_issue(IssueList *self, const json_t *issue)
 {
-    const char *finding = wire_get_string(issue, "finding", NULL);
+    const char *finding = issue_of(issue).finding;
     if (finding) {
         console_begin_action(
             self->console, action_find("doctor.accept"),
             &(ActionCall){choose_node_to_accept(self, issue), finding,
                           json_pack("{s:s,s:s}", "finding", finding, "severity",
                                     issue_has_severity(issue, "error") ? "error" : "warning")});
-    } else if (json_object_get(issue, "tasks") && can_dismiss_for_all(self, issue)) {
+    } else if (issue_of(issue).tasks && can_dismiss_for_all(self, issue)) {
         dismiss_tasks(self, issue);
-    } else if (json_object_get(issue, "tasks") || issue_has_severity(issue, "past")) {
+    } else if (issue_of(issue).tasks || issue_has_severity(issue, "past")) {
         hide_line(self, issue);
     } else {
         console_notify(self->console, ROLE_TEXT,

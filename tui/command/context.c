@@ -144,7 +144,7 @@ gboolean command_confirm_data_loss(const CommandContext *cmd, const char *subjec
     const char *finality = way_back_find_warning(cmd->command->method, cmd->params);
     if (finality)
         g_string_append_printf(question, " %s", finality);
-    g_string_append(question, "\nGo on? [y/N] ");
+    g_string_append(question, "\nGo on?");
 
     if (!command_ask_yes_no(cmd, question->str, 0))
         return wire_fail(error, WIRE_ERROR_CANCELLED, "nothing was changed");

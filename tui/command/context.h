@@ -41,7 +41,7 @@ void command_print_notice(const char *format, ...) G_GNUC_PRINTF(1, 2);
 gboolean command_is_human_output(const CommandContext *cmd);
 /* Returns TRUE, and tells the user, if an edited text is unchanged. */
 gboolean command_report_if_unchanged(const char *before, const char *after);
-/* Asks a question that ends in [y/N], unless --yes is given. seconds: see ask_yes_or_no(). */
+/* Asks a question, unless --yes is given: see ask_yes_or_no(). */
 gboolean command_ask_yes_no(const CommandContext *cmd, const char *question, int seconds);
 
 /* Returns TRUE if standard input is a terminal, wherever the output goes, and --yes was not

@@ -2,6 +2,7 @@
 
 #include "backend/base/each.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/results.h"
 #include "backend/wire/task_text.h"
 #include "tui/model/units.h"
 #include "tui/screen/text.h"
@@ -95,7 +96,8 @@ static char *format_task_parameters(const json_t *row)
         return NULL;
 
     static const WireParameter plain = {.type = WIRE_TYPE_STRING};
-    const WireMethod *method = wire_method_find(wire_get_string(row, "method", ""));
+    const AuditItem call = audit_item(row);
+    const WireMethod *method = wire_method_find(WIRE_OR(call, method, ""));
     GString *text = g_string_new(NULL);
     JSON_MEMBERS (key, value, params) {
         const WireParameter *p = method ? wire_parameter_find(method, key) : NULL;
@@ -393,11 +395,8 @@ static void append_object_fields(Walk *self, const char *prefix,
     }
 }
 
-#define HISTORY(X) X(JSON, span) X(JSON, series) X(INTEGER, start) X(INTEGER, step)
-WIRE_STRUCT(History, history_of, HISTORY)
-
 /* Converts a history from one array per series to one row per time, which is easier to read. */
-static json_t *tabulate_history(History history)
+static json_t *tabulate_history(NodeHistoryResult history)
 {
     json_t *rows = json_array();
     JSON_MEMBERS (name, values, history.series) {
@@ -409,13 +408,13 @@ static json_t *tabulate_history(History history)
         }
     }
 
-    return json_pack("{s:O*,s:o}", "span", history.span, "history", rows);
+    return json_pack("{s:s*,s:o}", "span", history.span, "history", rows);
 }
 
 char *output_json_object_to_text(const json_t *object, ObjectKind kind)
 {
-    g_autoptr(json_t) history =
-        history_of(object).series ? tabulate_history(history_of(object)) : NULL;
+    const NodeHistoryResult metrics = node_history_result(object);
+    g_autoptr(json_t) history = metrics.series ? tabulate_history(metrics) : NULL;
     Walk self = {.text = g_string_new(NULL), .kind = kind};
     for (self.pass = PASS_WIDTH; self.pass <= PASS_TABLES; self.pass++)
         append_object_fields(&self, "", history ? history : object);

@@ -134,7 +134,7 @@ static gboolean confirm_fields(const CommandContext *cmd, GError **error)
 {
     if (!isatty(STDIN_FILENO) || !has_settings_for(cmd, get_fields_method(cmd)))
         return TRUE;
-    if (command_ask_yes_no(cmd, "Change it? [y/N] ", 0))
+    if (command_ask_yes_no(cmd, "Change it?", 0))
         return TRUE;
     return wire_fail(error, WIRE_ERROR_CANCELLED, "nothing was changed");
 }

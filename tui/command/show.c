@@ -445,7 +445,7 @@ gboolean command_show(const CommandContext *cmd, GError **error)
     if (!result)
         return FALSE;
 
-    if (volume_list_result(result).silent)
+    if (result_notes(result).silent)
         report_gaps(result, connection_name(connection), cmd->status);
     return command_print_result(cmd, result);
 }

@@ -126,7 +126,7 @@ gboolean command_ask_to_continue(const CommandContext *cmd, const char *done, GE
     if (confirm_arguments(cmd->params).yes)
         return TRUE;
 
-    g_autofree char *answer = ask_yes_or_no("\nGo on? [y/N] ", 0);
+    g_autofree char *answer = ask_yes_or_no("\nGo on?", 0);
     if (answer &&
         (g_ascii_strcasecmp(answer, "y") == 0 || g_ascii_strcasecmp(answer, "yes") == 0))
         return TRUE;

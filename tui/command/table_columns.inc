@@ -81,31 +81,6 @@ static const CommandColumn alarm_columns[] = {
     {"since", "SINCE", AS_WHEN}, {"node", "NODE"}, {"severity", "SEVERITY"},
     {"object", "OBJECT"},        {"text", "TEXT"}, {NULL}};
 
-static const CommandColumn vnet_columns[] = {
-    {"vnet", "VNET"},     {"kind", "KIND"},       {"tag", "TAG"},         {"zone", "ZONE"},
-    {"subnet", "SUBNET"}, {"subnet6", "SUBNET6"}, {"nat", "NAT", AS_YES}, {"guest_mtu", "MTU"},
-    {"pool", "POOL"},     {"state", "STATE"},     {"problem", "PROBLEM"}, {NULL}};
-
-static const CommandColumn vnet_address_columns[] = {{"vnet", "VNET"},
-                                                     {"address", "ADDRESS"},
-                                                     {"guest", "GUEST"},
-                                                     {"name", "NAME"},
-                                                     {"node", "NODE"},
-                                                     {"mac", "MAC"},
-                                                     {NULL}};
-
-static const CommandColumn forward_columns[] = {
-    {"vnet", "VNET"}, {"protocol", "PROTOCOL"}, {"port", "PORT"},
-    {"node", "NODE"}, {"guest", "GUEST"},       {"name", "NAME"},
-    {"to", "TO"},     {"problem", "PROBLEM"},
-    {"last_port", "LAST-PORT"},
-    {"address", "ADDRESS"},
-    {NULL}};
-
-static const CommandColumn zone_columns[] = {{"zone", "ZONE"},       {"vnets", "VNETS"},
-                                             {"allow", "REACHES"},   {"open", "OPEN"},
-                                             {"comment", "COMMENT"}, {NULL}};
-
 static const CommandColumn firewall_columns[] = {{"node", "NODE"},
                                                  {"enabled", "FILTERED", AS_YES},
                                                  {"guests", "FILTERED GUESTS"},
@@ -114,15 +89,6 @@ static const CommandColumn firewall_columns[] = {{"node", "NODE"},
                                                  {"undone_in", "ON TRIAL FOR", AS_SECONDS},
                                                  {"problems", "PROBLEMS"},
                                                  {NULL}};
-
-static const CommandColumn macro_columns[] = {
-    {"macro", "MACRO"}, {"traffic", "TRAFFIC"}, {"description", "FOR"}, {NULL}};
-
-static const CommandColumn drop_columns[] = {{"time", "LAST", AS_WHEN}, {"node", "NODE"},
-                                             {"source", "FROM"},        {"dest", "TO"},
-                                             {"proto", "PROTO"},        {"dport", "PORT"},
-                                             {"packets", "PACKETS"},    {"target", "BY"},
-                                             {"rule", "RULE"},          {NULL}};
 
 static const CommandColumn api_columns[] = {{"node", "NODE"},
                                             {"on", "ON", AS_YES},

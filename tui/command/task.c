@@ -490,7 +490,7 @@ gboolean command_ask_for_downtime(const CommandContext *cmd, const char *names, 
 {
     g_autofree char *clean = text_sanitize(names);
     g_autofree char *question = g_strdup_printf(
-        "This needs %s to be off. Shut down, and start again afterwards? [y/N] ", clean);
+        "This needs %s to be off. Shut down, and start again afterwards?", clean);
     if (!command_ask_yes_no(cmd, question, 0))
         return wire_fail_reason(error, WIRE_REASON_DOWNTIME, WIRE_ERROR_CANCELLED, NULL,
                                 "%s: nothing was changed", names);

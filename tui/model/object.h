@@ -144,7 +144,9 @@ typedef struct {
 typedef struct {
     ModelObject base;
     char *severity, *object, *text, *who;
-    char *code; /* backend/wire/event_codes.h; NULL if it was logged without one */
+    char *code;     /* backend/wire/event_codes.h; NULL if it was logged without one */
+    char *task;     /* the one whose end it reports, or NULL */
+    char *storages; /* those that the task names, with spaces between them; or NULL */
     double time;
 } ModelEvent;
 

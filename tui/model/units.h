@@ -3,6 +3,7 @@
 #pragma once
 
 #include <glib.h>
+#include <math.h>
 #include <stddef.h>
 
 void units_format_bytes(double bytes, char *buffer, size_t size); /* "11.8 GiB", "1 MiB" */
@@ -33,6 +34,9 @@ void units_format_minute(double when, char *buffer, size_t size);
     units_apply_formatter(units_format_minute, value, (char[UNITS_MAX]){0})
 const char *units_apply_formatter(void (*format)(double, char *, size_t), double value,
                                   char *buffer);
+
+/* A number of a struct (backend/wire/struct.h), or NAN if it is unknown. */
+#define UNITS_KNOWN(value, member) ((value).given.member ? (double)(value).member : NAN)
 
 /* Returns the seconds since 1970, with their fraction. */
 double wall_clock_seconds(void);

@@ -1,6 +1,7 @@
 #include "backend/base/each.h"
 #include "backend/base/text.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/results.h"
 #include "backend/wire/remedy.h"
 #include "backend/wire/struct.h"
 #include "tui/model/fields.h"
@@ -27,6 +28,9 @@ static const struct {
      {"findings_changed", .storage = STORE_INT64,
       .offset = offsetof(ModelNode, findings_changed)}},
     {OBJECT_EVENT, {"code", .storage = STORE_STRING, .offset = offsetof(ModelEvent, code)}},
+    {OBJECT_EVENT, {"task", .storage = STORE_STRING, .offset = offsetof(ModelEvent, task)}},
+    {OBJECT_EVENT,
+     {"storages", .storage = STORE_WORDS, .offset = offsetof(ModelEvent, storages)}},
     {OBJECT_GUEST,
      {"shares_disks", .storage = STORE_FLAG, .offset = offsetof(ModelGuest, shares_disks)}},
     {OBJECT_GUEST,
@@ -98,15 +102,11 @@ static bool set_string_list(char **member, const json_t *value)
     return update_interned_string(member, words->str);
 }
 
-/* An item of a node's `drivers`. */
-#define DRIVER_REPORT(X) X(STRING, name) X(STRING, state) X(STRING, reason)
-WIRE_STRUCT(DriverReport, driver_report, DRIVER_REPORT)
-
 /* Lists only the drivers that have a problem: "kvm stale: does not answer". */
 static bool set_driver_problems_text(char **member, const json_t *value)
 {
     g_autoptr(GString) words = g_string_new(NULL);
-    WIRE_EACH (driver_report, item, value) {
+    WIRE_EACH (driver_item, item, value) {
         const char *state = WIRE_OR(item, state, "ok");
         if (strcmp(state, "ok") == 0 || words->len > TEXT_MAX)
             continue;

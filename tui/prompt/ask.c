@@ -80,12 +80,12 @@ gboolean prompts_are_shown_in_tui_dialog(void)
 
 /* Sends the question to the console, and takes ownership of it. Returns a new array of answers,
  * or NULL for no. */
-static json_t *send_question_to_console(json_t *question)
+static json_t *send_question_to_console(AskQuestion question)
 {
-    g_autofree char *text = json_dumps(question, JSON_COMPACT);
+    g_autoptr(json_t) object = ask_question_json(&question);
+    g_autofree char *text = json_dumps(object, JSON_COMPACT);
     g_autofree char *line = NULL;
     size_t capacity = 0;
-    json_decref(question);
 
     /* Earlier output may have left a line unterminated. */
     (void)printf("\n%c%s\n", ASK_DIALOG_MARK, text);
@@ -109,15 +109,13 @@ void ask_add_affected_guests(const json_t *guests)
 
 static char **prompt_in_console(const Prompt *prompt)
 {
-    json_t *fields = json_array();
+    g_autoptr(json_t) fields = json_array();
     for (guint i = 0; i < prompt->count; i++)
-        json_array_append_new(fields, json_pack("{s:o,s:b}", "label",
-                                                wire_json_string_new(prompt->fields[i].label),
-                                                "echo", prompt->fields[i].echo));
+        json_array_append_new(fields, ask_field_json(&(AskField){prompt->fields[i].label,
+                                                                 prompt->fields[i].echo}));
 
     g_autoptr(json_t) given = send_question_to_console(
-        json_pack("{s:o,s:o,s:o}", "title", wire_json_string_new(prompt->title), "text",
-                  wire_json_string_new(prompt->instruction), "fields", fields));
+        (AskQuestion){.title = prompt->title, .text = prompt->instruction, .fields = fields});
     if (!given || json_array_size(given) != prompt->count)
         return NULL;
 
@@ -127,27 +125,30 @@ static char **prompt_in_console(const Prompt *prompt)
     return answers;
 }
 
+static char *ask_yes_or_no_on_terminal(const char *question, int seconds)
+{
+    g_autoptr(GString) whole = g_string_new(question);
+    g_string_append(whole, " [y/N] ");
+    if (seconds)
+        g_string_append_printf(whole, "(undone in %d s) ", seconds);
+    return ask_line(whole->str);
+}
+
 char *ask_yes_or_no(const char *question, int seconds)
 {
     if (!prompts_are_shown_in_tui_dialog())
-        return ask_line(question);
+        return ask_yes_or_no_on_terminal(question, seconds);
 
-    g_autofree char *words = g_strdup(question);
-    char *keys = strstr(words, "[y/N]");
-    if (keys)
-        *keys = '\0';
-
-    g_autoptr(json_t) agreed = send_question_to_console(json_pack(
-        "{s:o,s:i}", "text", wire_json_string_new(g_strstrip(words)), "seconds", seconds));
+    g_autoptr(json_t) agreed = send_question_to_console(
+        (AskQuestion){.text = question + strspn(question, "\n"), .seconds = seconds});
     return g_strdup(agreed ? "y" : "n");
 }
 
 AskAnswer ask_yes_no_or_change(const char *question, gboolean changeable)
 {
     if (prompts_are_shown_in_tui_dialog()) {
-        g_autoptr(json_t) answer = send_question_to_console(json_pack(
-            "{s:o,s:b}", "text", wire_json_string_new(question + strspn(question, "\n")),
-            "change", changeable));
+        g_autoptr(json_t) answer = send_question_to_console(
+            (AskQuestion){.text = question + strspn(question, "\n"), .change = changeable});
         return !answer ? ASK_NO : json_array_size(answer) ? ASK_CHANGE : ASK_YES;
     }
 
@@ -160,8 +161,7 @@ AskAnswer ask_yes_no_or_change(const char *question, gboolean changeable)
 
 json_t *ask_select_items(const char *title, json_t *items)
 {
-    return send_question_to_console(
-        json_pack("{s:o,s:O}", "title", wire_json_string_new(title), "marks", items));
+    return send_question_to_console((AskQuestion){.title = title, .marks = items});
 }
 
 char *ask_in_editor(const char *text, const char *name, gsize max, GError **error)
@@ -170,8 +170,7 @@ char *ask_in_editor(const char *text, const char *name, gsize max, GError **erro
         return edit_text(text, name, max, error);
 
     g_autoptr(json_t) answer =
-        send_question_to_console(json_pack("{s:o,s:s,s:I}", "edit", wire_json_string_new(text),
-                                           "name", name, "max", (json_int_t)max));
+        send_question_to_console((AskQuestion){.edit = text, .name = name, .max = (gint64)max});
     const char *edited = json_string_value(json_array_get(answer, 0));
     const char *reason = json_string_value(json_array_get(answer, 1));
     if (!edited)

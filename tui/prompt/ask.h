@@ -2,27 +2,46 @@
  *
  * A command run by the console (tui/app/action/background.h) has ASK_DIALOG_VARIABLE in its
  * environment and no terminal. It writes each question to standard output, as a line of
- * ASK_DIALOG_MARK and a JSON object:
- *
- *     {"text": "Keep it?", "seconds": 60}                                   yes or no
- *     {"text": "Import?", "change": true}                                   or ["change"]
- *     {"title": .., "marks": [{"label": .., "note": .., "refusal": ..}]}    their indexes
- *     {"title": .., "text": .., "fields": [{"label": .., "echo": false}]}   fields
- *     {"edit": "the text", "name": "notes.txt", "max": 65536}               for the editor
- *     {"remedy_call": ..}                                     of an error; it has no answer
- *     {"guests": [DowntimeGuest]}               for the table of the next question; likewise
+ * ASK_DIALOG_MARK and an AskQuestion.
  *
  * It reads the answer from standard input as a line of JSON: an array with a string for each
  * field, or null for no. A failed editor gives [null, "why"]. All other output of the command
  * is stripped of control characters, so text from a node cannot forge a question. */
 #pragma once
 
+#include "backend/wire/struct.h"
 #include "tui/connection/prompt.h"
 
 #include <jansson.h>
 
 #define ASK_DIALOG_VARIABLE "GANTRY_DIALOG"
 #define ASK_DIALOG_MARK     '\036'
+
+/* By its members, it is one of:
+ *
+ *     text, seconds         yes or no
+ *     text, change          yes, no or ["change"]
+ *     title, marks          AskMarks; the answer has the indexes of those that are marked
+ *     title, text, fields   AskFields
+ *     edit, name, max       a text for the editor, its file's name, and its limit in bytes
+ *     reason, remedy_call   of an error; it has no answer
+ *     guests                DowntimeGuests for the table of the next question; likewise */
+/* clang-format off */
+#define ASK_QUESTION(X)                                                                        \
+    X(STRING, title) X(TEXT, text) X(INTEGER, seconds) X(BOOLEAN, change) X(JSON, marks)       \
+    X(JSON, fields) X(STRING, edit) X(STRING, name) X(INTEGER, max) X(STRING, reason)          \
+    X(JSON, remedy_call) X(JSON, guests)
+WIRE_STRUCT(AskQuestion, ask_question, ASK_QUESTION)
+
+/* refusal: why it cannot be marked. singly: it must be chosen by itself, so there is no row
+ * for all. */
+#define ASK_MARK(X)                                                                            \
+    X(TEXT, label) X(STRING, note) X(STRING, refusal) X(BOOLEAN, marked) X(BOOLEAN, singly)
+WIRE_STRUCT(AskMark, ask_mark, ASK_MARK)
+/* clang-format on */
+
+#define ASK_FIELD(X) X(TEXT, label) X(BOOLEAN, echo)
+WIRE_STRUCT(AskField, ask_field, ASK_FIELD)
 
 /* Returns TRUE if the console displays this command's output and questions. */
 gboolean prompts_are_shown_in_tui_dialog(void);
@@ -39,8 +58,8 @@ gboolean ask_can_prompt_user(void);
 /* Prompts for one line. Returns NULL in the same cases as ask_on_terminal(). */
 char *ask_line(const char *question);
 
-/* Like ask_line(), for a question with "[y/N]" at or near its end. seconds: when the question
- * expires; 0: never. */
+/* Like ask_line(); question omits the key hint. seconds: when the change that it asks about is
+ * undone; 0: never. */
 char *ask_yes_or_no(const char *question, int seconds);
 
 typedef enum { ASK_NO, ASK_YES, ASK_CHANGE } AskAnswer;

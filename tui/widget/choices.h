@@ -16,8 +16,14 @@
 
 #include <jansson.h>
 
-/* An offer that is more than a word. withdrawn: this fixed choice is not listed. */
-#define CHOICE_OFFER(X) X(STRING, value) X(STRING, label) X(STRING, note) X(BOOLEAN, withdrawn)
+/* An offer that is more than a word. withdrawn: this fixed choice is not listed. default: what
+ * the empty value stands for. with: parameters that this choice implies. plain: a bridge that
+ * cannot carry a VLAN. shows_cluster: a pool that is not private. */
+/* clang-format off */
+#define CHOICE_OFFER(X)                                                                        \
+    X(STRING, value) X(STRING, label) X(STRING, note) X(BOOLEAN, withdrawn)                    \
+    X(STRING, default_) X(JSON, with) X(BOOLEAN, plain) X(BOOLEAN, shows_cluster)
+/* clang-format on */
 WIRE_STRUCT(ChoiceOffer, choice_offer, CHOICE_OFFER)
 
 enum { CHOICES_OPEN_KEY = K_F1 + 3 };

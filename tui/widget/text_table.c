@@ -2,7 +2,6 @@
 
 #include "backend/base/each.h"
 #include "tui/screen/text.h"
-#include "tui/widget/cell.h"
 #include "tui/widget/columns.h"
 
 enum { GAP = 2, INDENT = 1, COLUMNS_MAX = 16 };
@@ -66,12 +65,6 @@ void text_table_add_cell(TextTable *table, char *text)
     if (size->address)
         size->rank = COLUMN_ESSENTIAL;
     g_ptr_array_add(table->cells, clean);
-}
-
-void text_table_add_cells_from_json(TextTable *table, const json_t *object, const char *keys)
-{
-    SPLIT_EACH (key, keys, " ")
-        text_table_add_cell(table, cell_format_json(json_object_get(object, key)));
 }
 
 guint text_table_count_lines(const TextTable *table)

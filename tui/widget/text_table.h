@@ -4,7 +4,7 @@
 
 #include "tui/screen/glyph.h"
 
-#include <jansson.h>
+#include <glib.h>
 
 #define TEXT_TABLE_UNLIMITED 16384 /* a width that every table fits */
 
@@ -17,8 +17,6 @@ void text_table_unref(gpointer table);
 
 /* Cells are added row by row. Takes ownership of text; NULL or "" is a dash. */
 void text_table_add_cell(TextTable *table, char *text);
-/* Adds a cell for each of the object's space-separated members. */
-void text_table_add_cells_from_json(TextTable *table, const json_t *object, const char *keys);
 
 /* Counts the headings, which are line 0, and the complete rows; 0 if there is no row. */
 guint text_table_count_lines(const TextTable *table);

@@ -28,10 +28,12 @@ WIRE_STRUCT(ActionWork, action_work, ACTION_WORK)
 
 /* An item of the result's `targets`, in the order of the targets. error: a PlanObstacle, unless
  * all went well. result: that of its calls, merged; in a plan, its own plan. task: the last one
- * that it has started, without params and result. */
+ * that it has started, without params and result. is_task_error: the error is that task's, with
+ * nothing added. */
 /* clang-format off */
 #define ACTION_OUTCOME(X)                                                                      \
-    X(STRING, guest) X(TEXT, name) X(STRING, node) X(JSON, error) X(JSON, result) X(JSON, task)
+    X(STRING, guest) X(TEXT, name) X(STRING, node) X(JSON, error) X(JSON, result) X(JSON, task) \
+    X(BOOLEAN, is_task_error)
 /* clang-format on */
 WIRE_STRUCT(ActionOutcome, action_outcome, ACTION_OUTCOME)
 

@@ -132,7 +132,8 @@ FIELDS(quorum_device_status_fields, FIELD("host", TEXT, "the quorum device"),
        FIELD("voting", BOOLEAN, "it votes"), FIELD("votes", INTEGER, "how many votes it has"),
        FIELD("algorithm", STRING, "ffsplit or lms"),
        FIELD("state", STRING, "of its connection, in corosync's words"),
-       FIELD("tls", TEXT, "whether that is encrypted, in corosync's words"));
+       FIELD("tls", TEXT, "whether that is encrypted, in corosync's words"),
+       FIELD("encrypted", BOOLEAN, "the connection uses TLS"));
 
 FIELDS(link_fields, FIELD("node", TEXT, "the node at the other end"),
        FIELD("link", INTEGER, "the link's number"),

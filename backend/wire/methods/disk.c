@@ -87,11 +87,12 @@ FIELDS(guest_disk_fields, FIELD("disk", STRING, "its name", "DISK"),
        FIELD("used", INTEGER, "the space that it occupies", "USED", AS_BYTES),
        FIELD("backup", STRING,
              "whether backups have it: yes, no, off (by choice) or if-running", "BACKUP"),
-       FIELD("note", STRING, "a setting that has no effect on it", "NOTE"));
+       FIELD("note", STRING, "a setting that has no effect on it", "NOTE"),
+       FIELD("volume", STRING, "STORAGE:VOLUME, if it is on a storage"));
 
 const WireMethod wire_methods_disk[] = {
     READ("guest.disks", PARAMETERS(GUEST), "a guest's disks and drives, and its unused volumes",
-         "disks, and offers: suggested values for the disk methods' parameters",
+         "the members below", RETURNS(OFFERS_FIELD("those of the disk methods"), SILENT_FIELD),
          LISTS({"disks", "guest_disk", guest_disk_fields})),
     READ("guest.unused", PARAMETERS(GUEST), "the volumes that were detached from a guest",
          "unused", RETURNS(FIELD("unused", JSON, "each volume by its name, such as unused0"))),

@@ -144,6 +144,20 @@ FIELDS(rule_fields, FIELD("pos", INTEGER, "its position, from 0"),
        FIELD("hits", INTEGER,
              "with hits: its packets on this node, if the kernel has the rule"));
 
+FIELDS(drop_fields, FIELD("time", INTEGER, "when the last one was dropped", "LAST", AS_WHEN),
+       FIELD("node", STRING, "the node that dropped them", "NODE"),
+       FIELD("source", STRING, "their source address", "FROM"),
+       FIELD("dest", STRING, "their destination address", "TO"),
+       FIELD("proto", STRING, "their protocol", "PROTO"),
+       FIELD("dport", INTEGER, "their destination port", "PORT"),
+       FIELD("packets", INTEGER, "how many they are", "PACKETS"),
+       FIELD("target", STRING, "the firewall that has the rule", "BY"),
+       FIELD("rule", STRING, "the rule's text", "RULE"), FIELD("pos", INTEGER, "its position"));
+
+FIELDS(macro_fields, FIELD("macro", TEXT, "its name", "MACRO"),
+       FIELD("traffic", TEXT, "its protocols and ports", "TRAFFIC"),
+       FIELD("description", TEXT, "what it is for", "FOR"));
+
 FIELDS(option_fields, FIELD("option", TEXT, "its name"),
        FIELD("value", TEXT, "its effective value"),
        FIELD("given", BOOLEAN, "it was set explicitly"),
@@ -218,14 +232,12 @@ const WireMethod wire_methods_firewall[] = {
                  FIELD("guests", INTEGER, "the number of its guests that are filtered"),
                  FIELD("problems", STRINGS, "what is wrong")),
          LISTS({"trial", "firewall_trial_status", trial_fields, .single = true})),
-    READ("firewall.macros", NULL, "the macros that rules can use, such as SSH",
-         "macros, each with its description and traffic"),
+    READ("firewall.macros", NULL, "the macros that rules can use, such as SSH", "macros",
+         LISTS({"macros", "firewall_macro", macro_fields})),
     READ("firewall.drops",
          PARAMETERS(TARGET_OF(false, "only packets dropped by this target's rules")),
-         "the packets that the firewall dropped in the last 5 minutes", "drops",
-         RETURNS(FIELD("drops", JSON,
-                       "newest first: time, source, dest, proto, dport, packets, and the "
-                       "rule's target, pos and text"))),
+         "the packets that the firewall dropped in the last 5 minutes", "drops, newest first",
+         LISTS({"drops", "dropped_packet", drop_fields})),
     READ_STORE("firewall.check", check_parameters,
                "which rule accepts or blocks a new connection",
                "the members of the deciding step, and those below",

@@ -250,7 +250,7 @@ const WireMethod wire_methods_guest[] = {
                     .help = "omit the hardware details, which need a query to libvirt or LXC"}),
         "all details of a guest", "the guest's fields and the members below",
         RETURNS(
-            FIELD("id", TEXT, "the guest, as vm/100"),
+            FIELD("id", TEXT, "the guest, as vm/100"), FIELD("name", STRING, "its name"),
             FIELD("detail", JSON, "its hardware and current state"),
             FIELD("notes", TEXT, "its notes"),
             FIELD("description", STRING, "its one-line description"),

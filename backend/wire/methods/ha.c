@@ -247,12 +247,17 @@ const WireMethod wire_methods_ha[] = {
     READ_STORE(
         "guest.place", place_parameters,
         "shows which nodes a failover, a drain or a recovery would send guests to, and why",
-        "guests, each with node (absent if none can take it), reason, and nodes: all members, "
-        "the best first, with suitable, objection, unreached, memory and free"),
+        "guests",
+        RETURNS(FIELD(
+            "guests", JSON,
+            "each with node (absent if none can take it), reason, and nodes: all members, "
+            "the best first, with suitable, objection, unreached, memory and free"))),
     READ_STORE(
         "guest.place_new", place_new_parameters,
         "shows which node the cluster would create a guest on, and why",
-        "node, reason and nodes, as guest.place returns for each guest; with here, obstacles"),
+        "the members below; with here, obstacles",
+        RETURNS(FIELD("node", STRING, "the chosen node; absent if none can take the guest"),
+                FIELD("reason", STRING, "why"), FIELD("nodes", JSON, "as in guest.place"))),
     READ_STORE("ha.list", NULL, "the guests under high availability, on all nodes",
                "the members below; leaves: this node, while it "
                "hands its guests over; with it stranded: true once they have stopped, if no "
@@ -264,7 +269,8 @@ const WireMethod wire_methods_ha[] = {
     STORED_COMMAND(
         "ha.add", ADMIN, add_parameters,
         "puts a guest under high availability: if its node fails, it restarts on another",
-        "warning, if the guest is not fully protected"),
+        "warning",
+        RETURNS(FIELD("warning", STRING, "if the guest is not fully protected: why"))),
     STORED_COMMAND(
         "ha.set", ADMIN, set_parameters,
         "changes a guest's high-availability settings, and retries one that has failed",

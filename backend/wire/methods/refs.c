@@ -91,8 +91,8 @@ const WireMethod wire_methods_needs[] = {
            {"references", "guest_reference", guest_reference_fields})},
     {"guest.rollback_plan", VIEWER, false, false, rollback_plan_parameters,
      "what guest.rollback would change, keep, delete or detach",
-     "discards (the newer snapshots that ZFS must delete), changes (item, now, next), starts, "
-     "remarks and warnings; an error when it would "
-     "be refused"},
+     "the members below, starts, remarks and warnings; an error when it would be refused",
+     RETURNS(FIELD("discards", STRINGS, "the newer snapshots that ZFS must delete"),
+             FIELD("changes", JSON, "the settings that change, each with item, now and next"))},
     {.name = NULL},
 };

@@ -54,8 +54,8 @@ const WireMethod wire_methods_setup[] = {
     READ("node.keyboards",
          PARAMETERS({"layout", WIRE_TYPE_STRING, false, 0, 128,
                      .help = "the layout whose variants are listed"}),
-         "the keyboard layouts that the machine has",
-         "offers, with layout and variant: each a code and its name"),
+         "the keyboard layouts that the machine has", "offers",
+         RETURNS(OFFERS_FIELD("layout and variant, each a code and its name"))),
     {"cluster.invite", ADMIN, true, true, invite_parameters,
      "lets one machine join the cluster by a one-time code; task.cancel withdraws it",
      "code; cluster; address, which the machine connects to; seconds; task, which is listening "

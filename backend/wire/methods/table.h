@@ -111,7 +111,12 @@ enum { SECONDS_MAX = 86400 };
 #define RETURNS(...)           .fields = (const WireField[])ROW(__VA_ARGS__, {NULL})
 #define LISTS(...)             .lists = (const WireList[])ROW(__VA_ARGS__, {NULL})
 
-#define STREAM_RETURNS RETURNS(FIELD("stream", STRING, "its identifier, for hello"))
+#define STREAM_RETURNS      RETURNS(FIELD("stream", STRING, "its identifier, for hello"))
+#define OFFERS_FIELD(names) FIELD("offers", JSON, "suggested values, by parameter: " names)
+#define SILENT_FIELD        FIELD("silent", JSON, "why storages could not be listed, by name")
+#define KEY_FILE_FIELDS                                                                        \
+    FIELD("fingerprint", STRING, "the key's fingerprint"),                                     \
+        FIELD("file", STRING, "the text of the key file")
 #define NETWORK_PLAN_FIELDS                                                                    \
     FIELD("network", STRING, "the network; the node names a new bridge"),                      \
         FIELD("difference", TEXT, "the lines of its configuration, with - and +"),             \

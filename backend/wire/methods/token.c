@@ -34,8 +34,9 @@ const WireMethod wire_methods_token[] = {
         "token.list", NULL, "your tokens, and those of others if you are an admin",
         "tokens: user, name, role, created, expires, and parent: the token that created it",
         LISTS({"tokens", "token", token_fields})),
-    STORED_COMMAND("token.add", VIEWER, add_parameters, "creates an API token for a program",
-                   "token, USER@pam!NAME=SECRET, which is not shown again"),
+    STORED_COMMAND(
+        "token.add", VIEWER, add_parameters, "creates an API token for a program", "token",
+        RETURNS(FIELD("token", TEXT, "USER@pam!NAME=SECRET, which is not shown again"))),
     STORED_COMMAND("token.set", VIEWER, set_parameters,
                    "changes a token's role or expiry; its secret stays", "an empty object"),
     STORED_COMMAND("token.remove", VIEWER, PARAMETERS(TOKEN_NAME),

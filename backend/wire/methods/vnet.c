@@ -129,17 +129,53 @@ static const WireParameter pair_parameters[] = {
 
 #define APPLIED "warnings, for the nodes that could not apply the change or did not answer"
 
+FIELDS(vnet_fields, FIELD("vnet", TEXT, "its name", "VNET"),
+       FIELD("kind", TEXT, "its kind", "KIND"),
+       FIELD("tag", INTEGER, "its VLAN or VXLAN number", "TAG"),
+       FIELD("zone", STRING, "its zone", "ZONE"),
+       FIELD("subnet", STRING, "its IPv4 subnet", "SUBNET"),
+       FIELD("subnet6", STRING, "its IPv6 subnet", "SUBNET6"),
+       FIELD("nat", BOOLEAN, "its guests reach the outside by NAT", "NAT", AS_YES),
+       FIELD("guest_mtu", INTEGER, "the MTU of its guests", "MTU"),
+       FIELD("pool", STRING, "the pool that it belongs to", "POOL"),
+       FIELD("state", STRING, "the worst of its nodes: ok, pending or failed", "STATE"),
+       FIELD("problem", STRING, "why it has failed", "PROBLEM"),
+       FIELD("nodes", JSON, "its state on each node, by name"));
+
+FIELDS(address_fields, FIELD("vnet", TEXT, "the network", "VNET"),
+       FIELD("address", TEXT, "the IP address", "ADDRESS"),
+       FIELD("guest", STRING, "the guest that has it", "GUEST"),
+       FIELD("name", STRING, "its name", "NAME"), FIELD("node", STRING, "its node", "NODE"),
+       FIELD("mac", STRING, "its NIC's MAC address", "MAC"),
+       FIELD("pending", BOOLEAN, "the guest gets it at its next start"),
+       FIELD("dns", STRING, "the name that resolves to it"));
+
+FIELDS(forward_fields, FIELD("vnet", TEXT, "the guest's network", "VNET"),
+       FIELD("protocol", TEXT, "tcp or udp", "PROTOCOL"),
+       FIELD("port", INTEGER, "the node's port", "PORT"),
+       FIELD("node", STRING, "the guest's node", "NODE"),
+       FIELD("guest", STRING, "the guest, as vm/100", "GUEST"),
+       FIELD("name", STRING, "its name", "NAME"), FIELD("to", INTEGER, "its port", "TO"),
+       FIELD("problem", STRING, "why the forward does not work", "PROBLEM"),
+       FIELD("last_port", INTEGER, "the end of a range of ports", "LAST-PORT"),
+       FIELD("address", STRING, "the only address of the node that is forwarded", "ADDRESS"));
+
+FIELDS(zone_fields, FIELD("zone", TEXT, "its name", "ZONE"),
+       FIELD("vnets", STRINGS, "its networks", "VNETS"),
+       FIELD("allow", STRINGS, "the zones that it may reach", "REACHES"),
+       FIELD("open", STRINGS, "the private or local addresses that it may reach", "OPEN"),
+       FIELD("comment", STRING, "its comment", "COMMENT"));
+
 const WireMethod wire_methods_vnet[] = {
-    READ_STORE(
-        "vnet.list", NULL, "the virtual networks, and whether each node has them",
-        "vnets, each with its settings, state, problem, nodes and guests; offers, with vnet"),
+    READ_STORE("vnet.list", NULL, "the virtual networks, and whether each node has them",
+               "vnets, each also with its other settings and its guests; offers",
+               RETURNS(OFFERS_FIELD("vnet")), LISTS({"vnets", "vnet", vnet_fields})),
     READ_STORE("vnet.addresses", filter_parameters,
-               "the addresses that guests have in virtual networks",
-               "addresses, each with vnet, address, mac, guest, name, node, pending and dns; "
-               "offers, with to"),
+               "the addresses that guests have in virtual networks", "addresses and offers",
+               RETURNS(OFFERS_FIELD("to")),
+               LISTS({"addresses", "vnet_address", address_fields})),
     READ_STORE("vnet.forwards", filter_parameters, "the ports that are forwarded to guests",
-               "forwards, each with vnet, protocol, port, last_port, address, guest, name, to, "
-               "node and problem"),
+               "forwards", LISTS({"forwards", "vnet_forward", forward_fields})),
     STORED_COMMAND("vnet.add", ADMIN, settings_parameters,
                    "creates a virtual network on all nodes", APPLIED),
     STORED_COMMAND("vnet.set", ADMIN, settings_parameters,
@@ -158,9 +194,8 @@ const WireMethod wire_methods_vnet[] = {
     ROW("vnet.assign", ADMIN, false, false, assign_parameters,
         "reserves a guest's addresses, for a task that creates, changes or starts it",
         "nics by name, each with address, address6, mtu and problem"),
-    READ_STORE("zone.list", NULL, "the zones of virtual networks",
-               "zones, each with its settings, its vnets and the zones that it may reach; "
-               "offers, with zone and other"),
+    READ_STORE("zone.list", NULL, "the zones of virtual networks", "zones and offers",
+               RETURNS(OFFERS_FIELD("zone and other")), LISTS({"zones", "zone", zone_fields})),
     STORED_COMMAND("zone.add", ADMIN, zone_parameters,
                    "creates a zone, or changes the given settings of one", APPLIED),
     STORED_COMMAND("zone.remove", ADMIN, PARAMETERS(ZONE),

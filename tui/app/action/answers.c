@@ -13,13 +13,14 @@ void console_show_new_token_dialog(Console *console, const json_t *result)
     g_autoptr(Page) page = page_new(screen_glyphs(console->screen));
     page_add_line(page, ROLE_WARNING, "Copy the token now: it is not shown again.");
     page_add_section_heading(page, NULL);
-    page_add_line(page, ROLE_TITLE, wire_get_string(result, "token", ""));
+    page_add_line(page, ROLE_TITLE, token_add_result(result).token);
     list_show_text_dialog(console, "New token", page);
 }
 
 void console_show_backup_key_dialog(Console *console, const json_t *result)
 {
-    if (!json_object_get(result, "file"))
+    const char *file = backup_key_export_result(result).file;
+    if (!file)
         return;
 
     g_autoptr(Page) page = page_new(screen_glyphs(console->screen));
@@ -28,7 +29,7 @@ void console_show_backup_key_dialog(Console *console, const json_t *result)
         "Keep a copy outside the cluster: if the cluster is lost, the backups cannot be "
         "read without it.");
     page_add_section_heading(page, NULL);
-    SPLIT_EACH (line, wire_get_string(result, "file", ""), "\n")
+    SPLIT_EACH (line, file, "\n")
         page_add_line(page, ROLE_TEXT, line);
     list_show_text_dialog(console, "Key file", page);
 }

@@ -218,20 +218,17 @@ static void on_change_button_pressed(gpointer user)
     send_prompt_answers_to_command(self, json_pack("[s]", "change"));
 }
 
-/* Each JSON item has a label, and perhaps a note or refusal; "marked" is its checkbox state.
- * An item with "singly" must be chosen by itself, so there is then no row for all. */
 static GPtrArray *list_checkbox_items(const char *typed, gpointer user)
 {
     const BackgroundCommand *self = user;
     GPtrArray *items = picker_items_new();
     bool all_marked = true, singly = false;
-    JSON_EACH (one, self->checkboxes) {
-        PickerItem *item = picker_add(items, (int)items->len, wire_get_string(one, "label", ""),
-                                      wire_get_string(one, "note", NULL));
-        item->refusal = g_strdup(wire_get_string(one, "refusal", NULL));
-        item->checked = wire_get_boolean(one, "marked", FALSE);
-        all_marked &= item->checked || json_object_get(one, "refusal");
-        singly |= wire_get_boolean(one, "singly", FALSE);
+    WIRE_EACH (ask_mark, one, self->checkboxes) {
+        PickerItem *item = picker_add(items, (int)items->len, one.label, one.note);
+        item->refusal = g_strdup(one.refusal);
+        item->checked = one.marked;
+        all_marked &= one.marked || one.refusal;
+        singly |= one.singly;
     }
 
     if (items->len > 1 && !singly)
@@ -241,18 +238,17 @@ static GPtrArray *list_checkbox_items(const char *typed, gpointer user)
 
 static void toggle_checkboxes(const json_t *checkboxes, const PickerItem *item)
 {
-    JSON_EACH (one, checkboxes)
-        if ((item->id == MARK_ALL || (size_t)item->id == EACH_INDEX(one)) &&
-            !json_object_get(one, "refusal"))
-            wire_set_boolean(one, "marked", !item->checked);
+    WIRE_EACH (ask_mark, one, checkboxes)
+        if ((item->id == MARK_ALL || (size_t)item->id == EACH_INDEX(one)) && !one.refusal)
+            wire_set_boolean(one.json, "marked", !item->checked);
 }
 
 /* Returns a new array, or NULL if nothing is marked. */
 static json_t *list_marked_indexes(const json_t *checkboxes)
 {
     g_autoptr(json_t) indexes = json_array();
-    JSON_EACH (one, checkboxes)
-        if (wire_get_boolean(one, "marked", FALSE))
+    WIRE_EACH (ask_mark, one, checkboxes)
+        if (one.marked)
             json_array_append_new(indexes, json_integer((json_int_t)EACH_INDEX(one)));
     return json_array_size(indexes) ? g_steal_pointer(&indexes) : NULL;
 }
@@ -303,13 +299,12 @@ static gboolean on_tick(gpointer user)
 
 /* Runs the editor, which takes over the terminal. Meanwhile the background command's process
  * keeps its own connection alive. */
-static void answer_prompt_in_editor(BackgroundCommand *self, const json_t *question)
+static void answer_prompt_in_editor(BackgroundCommand *self, AskQuestion question)
 {
     g_autoptr(GError) error = NULL;
     screen_suspend(self->console->screen);
-    g_autofree char *text = edit_text(wire_get_string(question, "edit", ""),
-                                      wire_get_string(question, "name", "text"),
-                                      (gsize)wire_get_integer(question, "max", 0), &error);
+    g_autofree char *text =
+        edit_text(question.edit, WIRE_OR(question, name, "text"), (gsize)question.max, &error);
     screen_resume(self->console->screen);
     send_prompt_answers_to_command(
         self, text ? json_pack("[o]", wire_json_string_new(text))
@@ -329,12 +324,12 @@ static Table *take_affected_guests(const BackgroundCommand *self)
     return table;
 }
 
-static void show_prompt(BackgroundCommand *self, const json_t *question)
+static void show_prompt(BackgroundCommand *self, AskQuestion question)
 {
-    const json_t *fields = json_object_get(question, "fields");
-    gint64 seconds = wire_get_integer(question, "seconds", 0);
+    const char *title = WIRE_OR(question, title, self->title);
+    const gint64 seconds = question.seconds;
     bool watched = close_dialog(self);
-    if (json_object_get(question, "edit")) {
+    if (question.edit) {
         /* If the dialog was hidden, the user is typing in a view: open no editor. */
         if (watched)
             answer_prompt_in_editor(self, question);
@@ -342,23 +337,22 @@ static void show_prompt(BackgroundCommand *self, const json_t *question)
             send_prompt_answers_to_command(self, json_pack("[n,s]", "nothing was changed"));
         return;
     }
-    wire_json_unref_and_set(&self->checkboxes,
-                            json_deep_copy(json_object_get(question, "marks")));
+    wire_json_unref_and_set(&self->checkboxes, json_deep_copy(question.marks));
     if (self->checkboxes) {
-        show_checkbox_picker(self, wire_get_string(question, "title", self->title));
+        show_checkbox_picker(self, title);
         return;
     }
-    text_replace_with_copy(&self->question, wire_get_string(question, "text", ""));
+    text_replace_with_copy(&self->question, question.text);
     self->deadline = seconds ? g_get_monotonic_time() + seconds * G_USEC_PER_SEC : 0;
     if (seconds && !self->ticking)
         self->ticking = g_timeout_add_seconds(1, on_tick, self);
     g_autofree char *text = progress_text(self);
-    FormSetup form = {.title = wire_get_string(question, "title", self->title),
+    FormSetup form = {.title = title,
                       .text = text,
-                      .consent = fields ? "answer" : "yes",
+                      .consent = question.fields ? "answer" : "yes",
                       .difference = true,
                       .uncalled = !watched,
-                      .count = (guint)MIN(json_array_size(fields), FORM_FIELDS_MAX),
+                      .count = (guint)MIN(json_array_size(question.fields), FORM_FIELDS_MAX),
                       .answer = on_prompt_answered,
                       .user = self};
 
@@ -369,15 +363,15 @@ static void show_prompt(BackgroundCommand *self, const json_t *question)
         form.closing = self->question;
     }
 
-    if (wire_get_boolean(question, "change", FALSE)) {
+    if (question.change) {
         form.other.key = 'c';
         form.other.label = "change the plan";
         form.other.chosen = on_change_button_pressed;
     }
-    for (guint i = 0; i < form.count; i++)
-        form.fields[i] =
-            (FormField){wire_get_string(json_array_get(fields, i), "label", ""), NULL,
-                        !wire_get_boolean(json_array_get(fields, i), "echo", FALSE)};
+    for (guint i = 0; i < form.count; i++) {
+        const AskField field = ask_field(json_array_get(question.fields, i));
+        form.fields[i] = (FormField){field.label, NULL, !field.echo};
+    }
     self->dialog = form_new(&form);
     console_push_overlay(self->console, self->dialog);
 }
@@ -386,18 +380,19 @@ static void show_prompt(BackgroundCommand *self, const json_t *question)
 
 static void handle_command_output_line(BackgroundCommand *self, const char *line)
 {
-    g_autoptr(json_t) question =
-        *line == ASK_DIALOG_MARK ? json_loads(line + 1, 0, NULL) : NULL;
-    if (json_object_get(question, "reason")) {
-        self->reason = wire_reason_from_name(wire_get_string(question, "reason", NULL));
-        wire_json_unref_and_set(&self->remedy, remedy_copy_from(question));
+    g_autoptr(json_t) object = *line == ASK_DIALOG_MARK ? json_loads(line + 1, 0, NULL) : NULL;
+    const AskQuestion question = ask_question(object);
+    if (question.reason) {
+        self->reason = wire_reason_from_name(question.reason);
+        wire_json_unref_and_set(&self->remedy, remedy_copy_from(object));
         return;
     }
-    if (json_object_get(question, "guests")) {
-        json_array_extend(self->guests, json_object_get(question, "guests"));
+    if (question.guests) {
+        JSON_EACH (guest, question.guests)
+            json_array_append(self->guests, guest);
         return;
     }
-    if (question && self->pid) {
+    if (object && self->pid) {
         show_prompt(self, question);
         return;
     }
@@ -411,7 +406,7 @@ static void handle_command_output_line(BackgroundCommand *self, const char *line
         line += strlen("gantry: ");
         text_replace_with_copy(&self->error_text, line);
     }
-    if (!question && (self->output->len || *line) && self->output->len < OUTPUT_MAX)
+    if (!object && (self->output->len || *line) && self->output->len < OUTPUT_MAX)
         g_string_append_printf(self->output, "%s\n", line);
     refresh_dialog(self);
 }

@@ -177,7 +177,8 @@ static json_t *add_own_warnings(const PendingAction *pending, const json_t *answ
 {
     json_t *copy = json_deep_copy(answer);
     json_t *warnings = json_copy(pending->warnings);
-    (void)json_array_extend(warnings, json_object_get(answer, "warnings"));
+    STRINGS_EACH (warning, result_notes(answer).warnings)
+        wire_array_add(warnings, warning);
     (void)json_object_set_new(copy, "warnings", warnings);
     return copy;
 }

@@ -221,9 +221,9 @@ static void show_preview(PendingAction *pending, const json_t *preview)
         json_object_set(pending->params, confirms, json_object_get(preview, confirms));
 
     /* The retention rules are applied again, so limit the deletion to what was shown. */
-    json_t *only = json_object_get(preview, "only");
+    const json_t *only = backup_prune_result(preview).only.items;
     if (only)
-        json_object_set(pending->params, "only", only);
+        json_object_set_new(pending->params, "only", json_deep_copy(only));
     if (only && json_array_size(only) == 0) {
         console_notify(pending->console, ROLE_TEXT, "%s: there is nothing to delete on %s",
                        pending->action->label, name_to_type_for_confirmation(pending));
@@ -265,7 +265,7 @@ static bool always_asks(const PendingAction *pending)
 static void confirm_rollback(PendingAction *pending, const WorkPlan *plan)
 {
     /* The dialog names them as lost. */
-    if (json_array_size(json_object_get(work_plan_get_result(plan, 0), "discards")) > 0)
+    if (guest_rollback_plan_result(work_plan_get_result(plan, 0)).discards.count > 0)
         wire_set_boolean(pending->params, "discard_newer", TRUE);
 
     g_autoptr(GString) note = g_string_new(NULL);

@@ -18,12 +18,11 @@ void outcomes_add(json_t *outcomes, const char *name, const char *state, const c
 }
 
 /* Reasons that differ only in the object's name are the same. */
-static char *format_reason_without_name(const json_t *outcome)
+static char *format_reason_without_name(ObjectOutcome outcome)
 {
-    const char *name = wire_get_string(outcome, "name", "");
     GString *reason = g_string_new(NULL);
-    SPLIT_EACH (word, wire_get_string(outcome, "reason", ""), " ")
-        text_append_item(reason, " ", "%s", g_str_equal(word, name) ? "each" : word);
+    SPLIT_EACH (word, outcome.reason, " ")
+        text_append_item(reason, " ", "%s", g_str_equal(word, outcome.name) ? "each" : word);
     return g_string_free(reason, FALSE);
 }
 
@@ -33,13 +32,12 @@ static void append_group(GString *text, const char *reason, const json_t *group)
     g_autoptr(GString) names = g_string_new(NULL);
 
     for (size_t i = 0; i < MIN(count, NAMED); i++)
-        text_append_item(names, ", ", "%s",
-                         wire_get_string(json_array_get(group, i), "name", ""));
+        text_append_item(names, ", ", "%s", object_outcome(json_array_get(group, i)).name);
     if (count > NAMED)
         g_string_append_printf(names, " and %zu more", count - NAMED);
 
     if (count == 1)
-        reason = wire_get_string(json_array_get(group, 0), "reason", "");
+        reason = object_outcome(json_array_get(group, 0)).reason;
 
     if (g_str_has_prefix(reason, names->str) && reason[names->len] == ' ')
         text_append_item(text, "; ", "%s", reason);
@@ -50,14 +48,14 @@ static void append_group(GString *text, const char *reason, const json_t *group)
 char *outcomes_summarize(const json_t *outcomes, const char *state)
 {
     g_autoptr(json_t) groups = json_object();
-    JSON_EACH (outcome, outcomes) {
-        if (!g_str_equal(wire_get_string(outcome, "state", ""), state))
+    WIRE_EACH (object_outcome, outcome, outcomes) {
+        if (!g_str_equal(outcome.state, state))
             continue;
 
         g_autofree char *reason = format_reason_without_name(outcome);
         if (!json_object_get(groups, reason))
             json_object_set_new(groups, reason, json_array());
-        json_array_append(json_object_get(groups, reason), outcome);
+        json_array_append(json_object_get(groups, reason), outcome.json);
     }
 
     GString *text = g_string_new(NULL);

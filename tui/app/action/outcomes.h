@@ -1,7 +1,11 @@
 /* action/outcomes - what became of each object of a bulk action, as an array of records. */
 #pragma once
 
+#include "backend/wire/struct.h"
 #include "tui/app/page/view.h"
+
+#define OBJECT_OUTCOME(X) X(TEXT, name) X(TEXT, state) X(TEXT, reason)
+WIRE_STRUCT(ObjectOutcome, object_outcome, OBJECT_OUTCOME)
 
 /* state: "done", "warning" or "failed". reason may be NULL. */
 void outcomes_add(json_t *outcomes, const char *name, const char *state, const char *reason);

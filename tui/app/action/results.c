@@ -83,7 +83,7 @@ static char *progress_text(const Result *result)
 /* Returns "web1 started" or "Can't start web1: it is running". */
 static char *single_outcome_text(const Result *result)
 {
-    const char *reason = wire_get_string(json_array_get(result->outcomes, 0), "reason", "");
+    const char *reason = object_outcome(json_array_get(result->outcomes, 0)).reason;
     if (result->failed) {
         g_autofree char *title = format_result_title(result, result->name);
         g_autofree char *wanted = task_text_name_failed_work(title, result->partial > 0);
@@ -356,7 +356,7 @@ void action_result_record_reply(Result *result, guint node, const char *name,
     result->partial += g_error_matches(error, WIRE_ERROR, WIRE_ERROR_PARTIAL);
     if (error && !result->failed)
         wire_json_unref_and_set(&result->remedy, json_incref(wire_error_get_remedy(error)));
-    add_warning(result, wire_get_string(answer, "warning", NULL));
+    add_warning(result, ha_add_result(answer).warning);
 
     if (result->count == 1 && !error)
         result->outcome = describe_answer(result, answer);

@@ -1,6 +1,7 @@
 #include "tui/app/form/access_form.h"
 
 #include "backend/wire/message.h"
+#include "tui/widget/choices.h"
 
 /* Returns the entry of the form's list of pools, or NULL if there is no such pool. */
 static const json_t *find_pool(const PendingAction *pending, const char *name)
@@ -11,7 +12,7 @@ static const json_t *find_pool(const PendingAction *pending, const char *name)
 static void describe_pool(const PendingAction *pending, const char *name, GString *out)
 {
     const json_t *pool = find_pool(pending, name);
-    if (wire_get_boolean(pool, "shows_cluster", FALSE)) {
+    if (choice_offer(pool).shows_cluster) {
         g_string_append_printf(out, "Sees the whole cluster, because %s is not private.", name);
         return;
     }

@@ -6,6 +6,7 @@
 #include "backend/base/error_remedy.h"
 #include "backend/placement/answer.h"
 #include "backend/wire/message.h"
+#include "backend/wire/task.h"
 #include "tui/app/action/command_line.h"
 #include "tui/app/action/remedy.h"
 #include "tui/app/form/network_form.h"
@@ -47,7 +48,7 @@ static void on_form_choices_reply(const json_t *result, const GError *error, gpo
     Console *console = asked->console;
     console->pending -= console->pending > 0;
     if (!error && console->screen && g_ptr_array_find(console->overlays, asked->form, NULL)) {
-        method_form_set_field_choices(asked->form, json_object_get(result, "offers"));
+        method_form_set_field_choices(asked->form, offers_reply(result).offers);
         console_queue_redraw(console);
     }
 }

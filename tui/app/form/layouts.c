@@ -7,11 +7,13 @@
 #include "tui/app/action/pending_action.h"
 
 #include "backend/wire/message.h"
+#include "backend/wire/params/results.h"
 #include "backend/wire/recovery_plan.h"
 #include "tui/app/form/access_form.h"
 #include "tui/app/form/cluster_forms.h"
 #include "tui/model/parameter.h"
 #include "tui/model/units.h"
+#include "tui/widget/choices.h"
 
 #include <string.h>
 
@@ -46,8 +48,9 @@ static bool field_text_equals(const json_t *texts, const char *name, const char 
 static const char *field_or_default(const PendingAction *pending, const json_t *texts,
                                     const char *name, const char *otherwise)
 {
-    const json_t *entry = wire_array_find(json_object_get(pending->offers, name), "value", "");
-    return field_text_or(texts, name, wire_get_string(entry, "default", otherwise));
+    const ChoiceOffer entry =
+        choice_offer(wire_array_find(json_object_get(pending->offers, name), "value", ""));
+    return field_text_or(texts, name, WIRE_OR(entry, default_, otherwise));
 }
 
 static const ModelGuest *find_guest(const PendingAction *pending, const char *word)
@@ -84,8 +87,8 @@ static double parse_size_field_as_bytes(const PendingAction *pending, const json
 /* Returns the storage of a row of guest.disks, or NULL. The caller frees it. */
 static char *storage_of_disk(const json_t *disk)
 {
-    const char *volume = wire_get_string(disk, "volume", "");
-    return strchr(volume, ':') ? g_strndup(volume, strcspn(volume, ":")) : NULL;
+    const char *volume = guest_disk_item(disk).volume;
+    return volume && strchr(volume, ':') ? g_strndup(volume, strcspn(volume, ":")) : NULL;
 }
 
 /* ---- guests ---- */
@@ -143,7 +146,7 @@ static void warn_of_plain_bridge(const PendingAction *pending, const json_t *tex
     const char *bridge = field_or_default(pending, texts, "bridge", "");
     const json_t *choice =
         wire_array_find(json_object_get(pending->offers, "bridge"), "value", bridge);
-    if (wire_get_boolean(choice, "plain", FALSE))
+    if (choice_offer(choice).plain)
         g_string_append_printf(out,
                                "%s is not VLAN-aware. Change that first: Esc, 5, then e on %s.",
                                bridge, bridge);
@@ -256,7 +259,7 @@ static const FormLayoutField resize_fields[] = {
 static void describe_resize(const PendingAction *pending, const json_t *texts, GString *out)
 {
     const char *name = field_text_or(texts, "disk", "");
-    double now = wire_get_number(wire_array_find(pending->disks, "disk", name), "size", 0),
+    double now = (double)guest_disk_item(wire_array_find(pending->disks, "disk", name)).size,
            typed = parse_size_field_as_bytes(pending, texts, "size"),
            size = field_text_equals(texts, "grow", "yes") ? now + typed : typed;
     const bool vm = field_text_equals(pending->facts, "type", "vm");

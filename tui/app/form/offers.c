@@ -2,16 +2,19 @@
  * node. */
 #include "tui/app/action/pending_action.h"
 
+#include "backend/storage/document.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/results.h"
 #include "backend/wire/storage_kinds.h"
 #include "backend/wire/values/image_name.h"
+#include "backend/wire/values/volume_use.h"
 #include "tui/app/form/cluster_forms.h"
 #include "tui/app/form/network_form.h"
 #include "tui/model/firewall.h"
 #include "tui/model/order.h"
 #include "tui/model/parameter.h"
 #include "tui/model/units.h"
+#include "tui/widget/choices.h"
 
 #include <string.h>
 
@@ -274,14 +277,14 @@ static bool is_new_copy_of_backups(const PendingAction *pending)
 /* Both fields of a new copy job would begin with the first storage. */
 static void propose_target_of_copies(PendingAction *pending)
 {
-    const json_t *first = json_array_get(json_object_get(pending->offers, "from"), 0);
-    const char *from =
-        wire_get_string(pending->preset, "from", wire_get_string(first, "value", ""));
+    const ChoiceOffer first =
+        choice_offer(json_array_get(json_object_get(pending->offers, "from"), 0));
+    const char *from = wire_get_string(pending->preset, "from", WIRE_OR(first, value, ""));
     if (json_object_get(pending->preset, "to"))
         return;
 
-    JSON_EACH (choice, json_object_get(pending->offers, "to")) {
-        const char *name = wire_get_string(choice, "value", "");
+    WIRE_EACH (choice_offer, choice, json_object_get(pending->offers, "to")) {
+        const char *name = WIRE_OR(choice, value, "");
         if (g_str_equal(name, from))
             continue;
 
@@ -326,32 +329,31 @@ void form_choices_fill_from_inventory(PendingAction *pending)
 static void load_guest_settings(PendingAction *pending, const WireParameter *row,
                                 const json_t *result)
 {
-    json_t *fields = json_object_get(result, "fields");
-    if (!fields)
+    const GuestFieldsResult guest = guest_fields_result(result);
+    if (!guest.fields)
         return;
 
-    json_object_set(fields, "type", json_object_get(result, "type"));
     json_object_del(pending->offers, "revert");
-    wire_json_unref_and_set(&pending->now, json_incref(fields));
-    wire_json_unref_and_set(&pending->running, json_incref(json_object_get(result, "pending")));
+    wire_json_unref_and_set(&pending->now, json_deep_copy(guest.fields));
+    wire_set_nonempty_string(pending->now, "type", guest.type);
+    wire_json_unref_and_set(&pending->running, json_deep_copy(guest.pending));
     JSON_MEMBERS (name, value, pending->running)
         parameter_add_choice(pending->offers, "revert", name);
-    json_object_set(pending->given, row->name, json_object_get(result, "digest"));
+    wire_set_nonempty_string(pending->given, row->name, guest.digest);
 }
 
 /* Groups the guest's DEVICE.FIELD values into one object per NIC or disk. The first NIC's
  * fields have no prefix. */
 static void load_devices(PendingAction *pending, const WireParameter *row, const json_t *result)
 {
-    json_t *fields = json_object_get(result, "fields");
-    wire_json_unref_and_set(
-        &pending->now,
-        json_pack("{s:O?,s:O?}", "type", json_object_get(result, "type"), "net0", fields));
+    const GuestFieldsResult guest = guest_fields_result(result);
+    wire_json_unref_and_set(&pending->now, json_pack("{s:s?,s:o?}", "type", guest.type, "net0",
+                                                     json_deep_copy(guest.fields)));
 
     bool nics = row->names == WIRE_NAMES_NIC;
-    if (nics && strcmp(wire_get_string(fields, "bridge", ""), "none") != 0)
+    if (nics && strcmp(wire_get_string(guest.fields, "bridge", ""), "none") != 0)
         parameter_add_choice(pending->offers, row->name, "net0");
-    JSON_MEMBERS (name, value, fields) {
+    JSON_MEMBERS (name, value, guest.fields) {
         g_auto(GStrv) halves = g_strsplit(name, ".", 2);
         if (g_strv_length(halves) != 2)
             continue;
@@ -390,38 +392,40 @@ static void load_network_settings(PendingAction *pending, const WireParameter *r
 static void mark_plain_bridges(PendingAction *pending, const WireParameter *row,
                                const json_t *result)
 {
-    JSON_EACH (choice, json_object_get(pending->offers, row->name))
-        if (network_form_is_plain_bridge(result, wire_get_string(choice, "value", "")))
-            wire_set_boolean(choice, "plain", TRUE);
+    WIRE_EACH (choice_offer, choice, json_object_get(pending->offers, row->name))
+        if (network_form_is_plain_bridge(result, WIRE_OR(choice, value, "")))
+            wire_set_boolean(choice.json, "plain", TRUE);
 }
 
 static void load_disk_choices(PendingAction *pending, const WireParameter *row,
                               const json_t *result)
 {
+    const GuestDisksResult guest = guest_disks_result(result);
+
     /* No disk is preselected for removal: the first is usually the boot disk. */
     if (pending->action->needs & RUN_TAKES) {
-        const json_t *names = json_object_get(json_object_get(result, "offers"), row->name);
+        const json_t *names = json_object_get(guest.offers, row->name);
         if (json_array_size(names))
             (void)add_choice(pending, row->name, "", NULL, NULL);
-        WIRE_EACH (guest_disk_item, disk, guest_disks_result(result).disks)
+        WIRE_EACH (guest_disk_item, disk, guest.disks)
             if (disk.disk && wire_array_has(names, disk.disk))
                 (void)add_choice(pending, row->name, disk.disk, NULL,
-                                 g_strdup(wire_get_string(disk.json, "volume", disk.where)));
+                                 g_strdup(WIRE_OR(disk, volume, disk.where)));
     }
 
-    (void)json_object_update_missing(pending->offers, json_object_get(result, "offers"));
+    (void)json_object_update_missing_new(pending->offers, json_deep_copy(guest.offers));
 }
 
 /* The guest's own unused volumes come first, whichever reply arrives first. */
 static void load_guest_unused_volumes(PendingAction *pending, const WireParameter *row,
                                       const json_t *result)
 {
-    const json_t *own = json_object_get(json_object_get(result, "offers"), row->name);
+    const json_t *own = json_object_get(guest_disks_result(result).offers, row->name);
     json_t *all = json_array();
     (void)json_array_extend(all, (json_t *)(gintptr)own);
-    JSON_EACH (choice, json_object_get(pending->offers, row->name))
-        if (!wire_array_has(own, wire_get_string(choice, "value", "")))
-            json_array_append(all, choice);
+    WIRE_EACH (choice_offer, choice, json_object_get(pending->offers, row->name))
+        if (!wire_array_has(own, WIRE_OR(choice, value, "")))
+            json_array_append(all, choice.json);
 
     json_object_set_new(pending->offers, row->name, all);
 }
@@ -439,8 +443,7 @@ static void load_unattached_volumes(PendingAction *pending, const WireParameter 
             wire_array_has(json_object_get(pending->offers, row->name), id))
             continue;
 
-        /* The struct reads null as it does an absent member. */
-        const bool is_own = json_object_get(volume.json, "users") != NULL;
+        const bool is_own = volume_get_use(volume.json) == VOLUME_UNUSED;
         if (count++ == 0)
             (void)add_choice(pending, row->name, "", NULL, NULL);
         (void)add_choice(pending, row->name, id, NULL,
@@ -452,7 +455,8 @@ static void cache_guest_disks(PendingAction *pending, const WireParameter *row,
                               const json_t *result)
 {
     if (!pending->subjects)
-        wire_json_unref_and_set(&pending->disks, json_incref(json_object_get(result, "disks")));
+        wire_json_unref_and_set(&pending->disks,
+                                json_deep_copy(guest_disks_result(result).disks));
 }
 
 static void load_start_order(PendingAction *pending, const WireParameter *row,
@@ -481,10 +485,9 @@ static void load_boot_devices(PendingAction *pending, const WireParameter *row,
 static void load_firewall_macros(PendingAction *pending, const WireParameter *row,
                                  const json_t *result)
 {
-    JSON_EACH (macro, json_object_get(result, "macros"))
-        (void)add_choice(pending, row->name, wire_get_string(macro, "macro", ""), NULL,
-                         g_strdup_printf("%s, %s", wire_get_string(macro, "traffic", ""),
-                                         wire_get_string(macro, "description", "")));
+    WIRE_EACH (firewall_macro_item, macro, firewall_macros_result(result).macros)
+        (void)add_choice(pending, row->name, macro.macro, NULL,
+                         g_strdup_printf("%s, %s", macro.traffic, macro.description));
 }
 
 static void load_security_groups(PendingAction *pending, const WireParameter *row,
@@ -530,15 +533,16 @@ static const char *wanted_content_types(const PendingAction *pending, const Wire
 /* definition: the storage's entry in storage.list; if NULL, any content is accepted. */
 static bool storage_accepts_content(const json_t *definition, const char *content)
 {
-    const json_t *listed = json_object_get(definition, "content");
-    if (listed)
-        return wire_array_has(listed, content);
+    const StorageDocument storage = storage_document(definition);
+    if (storage.given.content)
+        return wire_strings_contain(storage.content, content);
+
     /* Translate to the Proxmox content names that storage_kinds uses. That table omits
      * "rootdir" for block storages, although they can hold containers, so test "images". */
     const char *name = g_str_equal(content, "template")  ? "vztmpl"
                        : g_str_equal(content, "rootdir") ? "images"
                                                          : content;
-    return storage_kind_accepts_content(wire_get_string(definition, "kind", ""), name);
+    return storage_kind_accepts_content(storage.kind, name);
 }
 
 /* Drops the storages that take none of the form's content. Those that take only some of it say
@@ -549,8 +553,8 @@ static void filter_storages_by_content(PendingAction *pending, const WireParamet
     g_auto(GStrv) wanted = g_strsplit(wanted_content_types(pending, row), " ", -1);
     g_autoptr(json_t) all = json_array(), some = json_array();
 
-    JSON_EACH (choice, json_object_get(pending->offers, row->name)) {
-        const char *name = wire_get_string(choice, "value", "");
+    WIRE_EACH (choice_offer, choice, json_object_get(pending->offers, row->name)) {
+        const char *name = WIRE_OR(choice, value, "");
         const json_t *definition =
             json_object_get(storage_list_result(result).definitions, name);
         g_autoptr(GString) taken = g_string_new(NULL);
@@ -562,12 +566,12 @@ static void filter_storages_by_content(PendingAction *pending, const WireParamet
             }
 
         if (count == g_strv_length(wanted)) {
-            json_array_append(all, choice);
+            json_array_append(all, choice.json);
         } else if (count) {
-            const char *note = wire_get_string(choice, "note", "");
-            wire_set_string_printf(choice, "note", "%s%sonly %s", note, *note ? "; " : "",
+            const char *note = WIRE_OR(choice, note, "");
+            wire_set_string_printf(choice.json, "note", "%s%sonly %s", note, *note ? "; " : "",
                                    taken->str);
-            json_array_append(some, choice);
+            json_array_append(some, choice.json);
         } else if (!pending->at_once &&
                    g_strcmp0(wire_get_string(pending->preset, row->name, NULL), name) == 0) {
             json_object_del(pending->preset, row->name);
@@ -586,8 +590,9 @@ static void load_default_storage(PendingAction *pending, const WireParameter *ro
     bool backups = g_str_has_prefix(pending->action->method, "backup.");
     bool writes = backups && !parameter_name_in_list(pending->action->method,
                                                      "backup.prune backup.verify backup.clean");
-    const char *name = wire_get_string(result, backups ? "backup" : "vm", NULL),
-               *other = backups ? name : wire_get_string(result, "ct", name);
+    const StorageDefaultsResult defaults = storage_defaults_result(result);
+    const char *name = backups ? defaults.backup : defaults.vm;
+    const char *other = backups ? name : WIRE_OR(defaults, ct, name);
     if (!name || !pending_action_get_node(pending))
         return;
     if (wire_array_find(json_object_get(pending->offers, row->name), "value", ""))

@@ -5,6 +5,7 @@
 #include "backend/base/text.h"
 #include "backend/placement/answer.h"
 #include "backend/wire/params/guest.h"
+#include "backend/wire/params/results.h"
 #include "tui/app/migration/migrate.h"
 #include "tui/model/units.h"
 
@@ -193,7 +194,7 @@ static void on_repeated_reply(const json_t *result, const GError *error, gpointe
     if (!choice->console->screen)
         return;
 
-    const json_t *placed = json_array_get(json_object_get(result, "guests"), 0);
+    const json_t *placed = json_array_get(guest_place_result(result).guests, 0);
     if (placed)
         wire_json_unref_and_set(&choice->placed, json_deep_copy(placed));
     picker_reload(choice->picker);
@@ -208,7 +209,7 @@ static void on_placement_reply(const json_t *result, const GError *error, gpoint
     choice->ask = NULL;
     if (!console->screen) /* the console is shutting down */
         return;
-    choice->placed = json_deep_copy(json_array_get(json_object_get(result, "guests"), 0));
+    choice->placed = json_deep_copy(json_array_get(guest_place_result(result).guests, 0));
     const PlacementAnswer placed = placement_answer(choice->placed);
     if (choice->accepts && placed.node)
         console_open_migration_plan(console, choice->action, choice->subjects, placed.node);

@@ -69,9 +69,10 @@ static json_t *build_record(const MoveRow *row, guint place)
     wire_set_string(record, "verdict",
                     move_row_can_migrate(row) ? "can go" : states[row->state]);
     wire_set_string(record, LIST_ROLE, blocked ? "warning" : "text");
-    if (row->plan)
-        wire_set_string(record, "takes",
-                        UNITS_DURATION(page_json_number_or_nan(row->plan, "seconds")));
+
+    const GuestPlanResult plan = guest_plan_result(row->plan);
+    if (plan.json)
+        wire_set_string(record, "takes", UNITS_DURATION(UNITS_KNOWN(plan, seconds)));
     return record;
 }
 
@@ -124,11 +125,11 @@ static void show_memory_use_after_migrations(Page *page, const MovePlan *plan,
     double more = 0;
     bool named = false;
     PTR_EACH (const MoveRow, row, plan->rows) {
-        double memory = page_json_number_or_nan(row->plan, "memory_bytes");
         if (g_strcmp0(move_row_get_target(row), node->name) != 0)
             continue;
         named = true;
-        more += move_row_can_migrate(row) && !isnan(memory) ? memory : 0;
+        if (move_row_can_migrate(row))
+            more += (double)guest_plan_result(row->plan).memory_bytes;
     }
     if (!named || isnan(node->mem_used) || !(node->mem_total > 0))
         return;

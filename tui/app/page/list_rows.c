@@ -3,6 +3,7 @@
 
 #include "backend/base/error.h"
 #include "backend/wire/message.h"
+#include "backend/wire/task.h"
 
 #include <math.h>
 #include <string.h>
@@ -304,7 +305,7 @@ bool list_page_has_load_error(const ListPage *page)
 {
     PTR_EACH (const Answer, answer, page->answers)
         if (!answer->source->optional &&
-            (!answer->value || json_object_size(json_object_get(answer->value, "silent")) > 0))
+            (!answer->value || json_object_size(result_notes(answer->value).silent) > 0))
             return true;
     return false;
 }
@@ -315,7 +316,7 @@ static void render_unlisted_storages(const Answer *answer, const ModelNode *node
     if (answer->source->optional && !answer->source->shape)
         return;
 
-    JSON_MEMBERS (storage, why, json_object_get(answer->value, "silent"))
+    JSON_MEMBERS (storage, why, result_notes(answer->value).silent)
         page_add_linef(out, ROLE_WARNING, "%s is not listed on %s: %s", storage, node->name,
                        json_is_string(why) ? json_string_value(why) : "");
 }

@@ -199,20 +199,12 @@ char *page_format_value(const json_t *object, const char *key)
     return cell_format_json(json_object_get(object, key));
 }
 
-double page_json_number_or_nan(const json_t *object, const char *key)
+char *page_format_bytes(double bytes)
 {
-    const json_t *value = json_object_get(object, key);
-    return json_is_number(value) ? json_number_value(value) : NAN;
-}
-
-char *page_format_bytes(const json_t *object, const char *key)
-{
-    double bytes = page_json_number_or_nan(object, key);
     return bytes >= 0 ? g_strdup(UNITS_BYTES(bytes)) : NULL;
 }
 
-char *page_format_json_timestamp(const json_t *object, const char *key)
+char *page_format_timestamp(double when)
 {
-    double when = page_json_number_or_nan(object, key);
     return when > 0 ? g_strdup(UNITS_TIMESTAMP(when)) : NULL;
 }

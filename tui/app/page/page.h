@@ -39,9 +39,8 @@ const char *page_get_plain_text(const Page *page);
 /* Replaces the pager's content with the formatted text, keeping the scroll position. */
 void page_load_into_pager(const Page *page, Pager *pager);
 
-/* Format members of JSON objects as text, to be g_freed; NULL if unknown. */
+/* These return a text to be g_freed, or NULL if the value is unknown. */
 char *page_format_value(const json_t *object,
                         const char *key); /* a string, a number, or yes/no */
-char *page_format_bytes(const json_t *object, const char *key);
-char *page_format_json_timestamp(const json_t *object, const char *key);
-double page_json_number_or_nan(const json_t *object, const char *key);
+char *page_format_bytes(double bytes);
+char *page_format_timestamp(double when);

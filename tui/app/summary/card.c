@@ -148,8 +148,8 @@ static guint put_problem(Pen *pen, Role role, const char *text)
 
 static guint put_issue(Pen *pen, const json_t *issue)
 {
-    g_autofree char *text = g_strjoin(": ", wire_get_string(issue, "cause", ""),
-                                      wire_get_string(issue, "remedy", NULL), NULL);
+    const Issue line = issue_of(issue);
+    g_autofree char *text = g_strjoin(": ", line.cause, line.remedy, NULL);
     return put_problem(pen, issue_list_choose_role(issue), text);
 }
 

@@ -138,7 +138,7 @@ static void set_snapshot_count_and_oldest(const GuestDetails *self, const json_t
 
 static void update_sparkline_from_history(const GuestDetails *self, const json_t *result)
 {
-    const json_t *series = json_object_get(result, "series");
+    const json_t *series = node_history_result(result).series;
     const json_t *first = json_object_get(series, self->trend->first),
                  *second = json_object_get(series, self->trend->second);
 
@@ -164,14 +164,15 @@ static void update_sparkline_from_history(const GuestDetails *self, const json_t
 static void record_guest_of_bridge_ports(const GuestDetails *self, const json_t *result)
 {
     static const char *const lists[][2] = {{"nics", "target"}, {"networks", "host_interface"}};
+    const GuestShowResult guest = guest_show_result(result);
     Model *model = console_inventory(self->console);
     for (size_t i = 0; i < G_N_ELEMENTS(lists); i++)
-        JSON_EACH (nic, json_object_get(guest_show_result(result).detail, lists[i][0])) {
+        JSON_EACH (nic, json_object_get(guest.detail, lists[i][0])) {
             ModelObject *link = model_find_object(model, self->subject.node, OBJECT_LINK,
                                                   wire_get_string(nic, lists[i][1], ""));
             if (link)
-                model_set_client_side_fields(
-                    model, link, json_pack("{s:O*}", "guest", json_object_get(result, "name")));
+                model_set_client_side_fields(model, link,
+                                             json_pack("{s:s*}", "guest", guest.name));
         }
 }
 

@@ -1,5 +1,6 @@
 #include "tui/app/summary/history.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/results.h"
 #include "tui/model/task_text.h"
 
 #include <math.h>
@@ -62,13 +63,13 @@ static gint64 seconds_per_point(const ChartHistory *history)
 
 static void load_chart_points(ChartHistory *history, const json_t *result)
 {
-    gint64 step = wire_get_integer(result, "step", 0);
+    const gint64 step = node_history_result(result).step;
     if (step <= 0 || step > spans[history->span].seconds)
         return; /* invalid sample interval: leave the charts without history */
 
     /* The number of the agent's samples that make up one chart point. */
     size_t each = (size_t)MAX((seconds_per_point(history) + step - 1) / step, 1);
-    const json_t *all = json_object_get(result, "series");
+    const json_t *all = node_history_result(result).series;
     size_t points = json_array_size(json_object_get(all, names[CHART_CPU]));
     if (history->span != 0 && points >= each) {
         history->count = 0;
@@ -97,11 +98,13 @@ static void load_chart_points(ChartHistory *history, const json_t *result)
 /* Fills gaps in one metrics history from another. Both end now, so their ends are aligned. */
 static void fill_history_gaps(const json_t *into, const json_t *from)
 {
-    if (!json_equal(json_object_get(into, "step"), json_object_get(from, "step")))
+    const NodeHistoryResult own = node_history_result(into);
+    const NodeHistoryResult former = node_history_result(from);
+    if (own.step != former.step)
         return;
 
-    JSON_MEMBERS (name, values, json_object_get(into, "series")) {
-        const json_t *others = json_object_get(json_object_get(from, "series"), name);
+    JSON_MEMBERS (name, values, own.series) {
+        const json_t *others = json_object_get(former.series, name);
         for (size_t back = 1; back <= json_array_size(others); back++) {
             json_t *other = json_array_get(others, json_array_size(others) - back);
             if (back > json_array_size(values))

@@ -1,7 +1,6 @@
 /* guest create, and guest edit and guest notes, which open a guest's definition or notes in the
  * user's editor. Changes to a definition are shown before they are applied, and a concurrent
  * change by somebody else is reported. */
-#include "backend/placement/answer.h"
 #include "backend/wire/params/guest.h"
 #include "backend/wire/params/results.h"
 #include "tui/command/context.h"
@@ -30,7 +29,7 @@ gboolean command_guest_create(const CommandContext *cmd, GError **error)
     json_t *needs = command_params_for_method(cmd, wire_method_find("guest.place_new"));
     g_autoptr(json_t) result =
         command_send_rpc(cmd, connection, "guest.place_new", needs, error);
-    const PlacementAnswer placed = placement_answer(result);
+    const GuestPlaceNewResult placed = guest_place_new_result(result);
     if (!result)
         return FALSE;
     if (!placed.node)
@@ -100,7 +99,7 @@ gboolean command_guest_edit(const CommandContext *cmd, GError **error)
         return text != NULL;
 
     print_diff_of_edits(before, text);
-    if (!command_ask_yes_no(cmd, "Apply these changes? [y/N] ", 0))
+    if (!command_ask_yes_no(cmd, "Apply these changes?", 0))
         wire_error_set(error, WIRE_ERROR_CANCELLED, "nothing was changed");
     else if (define_guest(cmd, connection, shown, text, error))
         return TRUE;

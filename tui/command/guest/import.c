@@ -109,8 +109,8 @@ static json_t *run_read_only_task(const Import *import, const char *method, json
 
 static json_t *importable_guest_to_picker_item(ImportEntryItem entry)
 {
-    g_autofree char *size = output_format_cell(&(CommandColumn){.as = AS_BYTES},
-                                               json_object_get(entry.json, "size"));
+    g_autoptr(json_t) bytes = entry.given.size ? json_integer(entry.size) : NULL;
+    g_autofree char *size = output_format_cell(&(CommandColumn){.as = AS_BYTES}, bytes);
     return json_pack(
         "{s:o,s:o,s:s*}", "label", json_sprintf("%s %s", entry.id, entry.name), "note",
         json_sprintf("%s  %-7s %10s%s%s", entry.type, entry.state, size,

@@ -3,6 +3,7 @@
 #include "backend/base/text.h"
 #include "backend/wire/params/cluster.h"
 #include "backend/wire/params/network.h"
+#include "backend/wire/params/results.h"
 #include "backend/wire/params/role.h"
 #include "backend/wire/params/storage.h"
 #include "tui/command/install/private.h"
@@ -75,9 +76,10 @@ static gboolean is_quorate(const Install *install, Machine *machine, GError **er
     if (!command_check_node_is_quorate(machine->agent, status, error))
         return FALSE;
 
-    JSON_EACH (node, json_object_get(status, "nodes")) {
-        const char *store = wire_get_string(json_object_get(node, "store"), "state", "unknown");
-        if (wire_get_boolean(node, "local", FALSE) && !g_str_equal(store, "working"))
+    WIRE_EACH (member_item, node, cluster_status_result(status).nodes) {
+        const StoreReport report = store_report(node.store);
+        const char *store = WIRE_OR(report, state, "unknown");
+        if (node.local && !g_str_equal(store, "working"))
             return wire_fail(
                 error, WIRE_ERROR_STATE,
                 "the configuration store is %s on that node: see gantry cluster status", store);
@@ -184,9 +186,8 @@ static gboolean create_bridge(const Install *install, Machine *machine, GError *
     if (!plan)
         return FALSE;
 
-    JSON_EACH (warning, json_object_get(plan, "warnings"))
-        if (json_is_string(warning))
-            add_host_install_warning(machine, json_string_value(warning));
+    STRINGS_EACH (warning, network_plan_result(plan).warnings)
+        add_host_install_warning(machine, warning);
 
     NetworkBridgeParams params = {.network = options.network};
     /* Drop the stored agent connection, since creating the bridge may break it. */
@@ -230,10 +231,10 @@ static gboolean check_storage_available(const Install *install, Machine *machine
         return FALSE;
 
     const char *reason = "it is not listed";
-    JSON_EACH (storage, json_object_get(list, "storages")) {
-        if (g_str_equal(wire_get_string(storage, "state", ""), "available"))
+    WIRE_EACH (storage_item, storage, storage_list_result(list).storages) {
+        if (text_is_any(storage.state, "available"))
             return TRUE;
-        reason = wire_get_string(storage, "reason", "it is not available");
+        reason = WIRE_OR(storage, reason, "it is not available");
     }
     return wire_fail(error, WIRE_ERROR_STATE, "the storage does not work on %s: %s",
                      machine->plan->host, reason);
@@ -247,7 +248,7 @@ static gboolean ensure_default_storage(const Install *install, Machine *machine,
     g_autoptr(json_t) list = call_agent(install, machine, "storage.list", NULL, error);
     if (!list)
         return FALSE;
-    if (json_array_size(json_object_get(list, "storages")))
+    if (json_array_size(storage_list_result(list).storages))
         return TRUE;
 
     g_autoptr(json_t) added =

@@ -3,6 +3,7 @@
 #include "backend/base/io.h"
 #include "backend/base/program.h"
 #include "backend/base/subprocess.h"
+#include "backend/wire/params/results.h"
 #include "conf/installer/answers.h"
 #include "conf/installer/medium.h"
 #include "tui/command/extra_parameters.h"
@@ -137,7 +138,7 @@ static gboolean print_disks(const CommandContext *cmd, GError **error)
 static void fit_to_picker(json_t *item)
 {
     enum { HEAD = 30, TAIL = 10 };
-    const char *label = wire_get_string(item, "label", "");
+    const char *label = ask_mark(item).label;
     const glong length = g_utf8_strlen(label, -1);
 
     wire_set_boolean(item, "singly", true);
@@ -229,10 +230,10 @@ static gboolean offer_ssh_password(GError **error)
     if (!program_run(show, COMMAND_SECONDS, &output, error))
         return FALSE;
 
-    g_autoptr(json_t) setup = json_loads(output, 0, NULL);
-    if (json_array_size(json_object_get(setup, "keys")) > 0 ||
-        wire_get_boolean(setup, "ssh_password", TRUE) ||
-        !text_is_any(wire_get_string(setup, "password", NULL), "set"))
+    g_autoptr(json_t) reply = json_loads(output, 0, NULL);
+    const NodeSetupResult setup = node_setup_result(reply);
+    if (json_array_size(setup.keys) > 0 || WIRE_OR(setup, ssh_password, TRUE) ||
+        !text_is_any(setup.password, "set"))
         return TRUE;
 
     if (ask_yes_no_or_change("Root has no SSH key. Let its password log in over SSH?", FALSE) !=

@@ -3,6 +3,7 @@
 #include "backend/base/text.h"
 #include "backend/net/private_bridge.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/results.h"
 #include "backend/wire/release/version.h"
 #include "tui/command/network/network.h"
 
@@ -500,7 +501,7 @@ static char *choose_link_address(const Plan *plan)
     const HostInstallPlan *first = plan->machines->pdata[0];
     g_autoptr(json_t) own = host_addresses_to_link_list_json(first);
     const json_t *addresses =
-        json_object_get(json_array_get(json_object_get(own, "links"), 0), "addresses");
+        link_item(json_array_get(link_list_result(own).links, 0)).addresses.items;
     char *best = NULL;
     guint most = 0;
 

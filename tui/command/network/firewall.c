@@ -112,10 +112,9 @@ static gboolean ssh_login_began_after_rule_change(const FirewallTrialStatus *tri
 static gboolean ask_whether_login_still_works(const CommandContext *cmd,
                                               const FirewallTrialStatus *trial, GError **error)
 {
-    g_autofree char *question = g_strdup_printf(
+    const char *question =
         "The new rules are in force. The node itself cannot check that you can still log in: "
-        "try it from another terminal.\nKeep them? [y/N] (undone in %d s) ",
-        (int)trial->left);
+        "try it from another terminal.\nKeep them?";
     if (confirm_arguments(cmd->params).yes || ssh_login_began_after_rule_change(trial))
         return TRUE;
     if (!ask_can_prompt_user())
@@ -397,8 +396,7 @@ static gboolean ask_edit_again(GError **failure)
 {
     if (!*failure || wire_error_code(*failure) != WIRE_ERROR_PARAMS || !ask_can_prompt_user())
         return FALSE;
-    g_autofree char *question =
-        g_strconcat((*failure)->message, "\nEdit it again? [y/N] ", NULL);
+    g_autofree char *question = g_strconcat((*failure)->message, "\nEdit it again?", NULL);
     g_autofree char *answer = ask_yes_or_no(question, 0);
     g_clear_error(failure);
     return (answer && g_ascii_tolower(*answer) == 'y') ||

@@ -159,7 +159,7 @@ static json_t *print_newly_dropped_packets(const CommandContext *cmd, const json
         (void)json_object_del(same, "packets");
         g_autofree char *key = json_dumps(same, JSON_SORT_KEYS);
 
-        json_object_set(packets, key, json_object_get(drop, "packets"));
+        wire_set_integer(packets, key, dropped_packet_item(drop).packets);
         if (!json_equal(json_object_get(before, key), json_object_get(packets, key)))
             print_dropped_packet(cmd, drop);
     }

@@ -168,8 +168,7 @@ static gboolean ask_to_keep_network_change(const Trial *trial, GError **error)
     else if (is_setup(trial->cmd))
         state = "has the new network";
 
-    g_autofree char *question = g_strdup_printf("\n%s %s.\nKeep it? [y/N] (undone in %d s) ",
-                                                name, state, trial->seconds_left);
+    g_autofree char *question = g_strdup_printf("\n%s %s.\nKeep it?", name, state);
     gboolean keep = command_ask_yes_no(trial->cmd, question, trial->seconds_left);
     g_autoptr(json_t) done = command_call_rpc(trial->cmd, trial->connection,
                                               keep ? "network.confirm" : "task.cancel",

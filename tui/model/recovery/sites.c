@@ -45,9 +45,9 @@ char *site_describe_readiness(const SiteItem *site)
 GStrv site_list_remarks(const json_t *guests, const char *member)
 {
     GPtrArray *lines = g_ptr_array_new_with_free_func(g_free);
-    JSON_EACH (guest, guests)
-        STRINGS_EACH (text, wire_strings_from_json(json_object_get(guest, member)))
-            text_array_add_printf(lines, "%s: %s", wire_get_string(guest, "name", "?"), text);
+    WIRE_EACH (site_guest_item, guest, guests)
+        STRINGS_EACH (text, wire_strings_from_json(json_object_get(guest.json, member)))
+            text_array_add_printf(lines, "%s: %s", WIRE_OR(guest, name, "?"), text);
     return text_array_to_strv(lines);
 }
 

@@ -18,7 +18,7 @@ static void add_display_fields_to_backup_row(const ListPage *page, json_t *row)
     if (backup.protected)
         wire_set_boolean(row, "kept", TRUE);
 
-    json_object_set(row, "label", json_object_get(row, "name"));
+    wire_set_string(row, "label", backup_item(row).name);
     if (backup.earlier_guest)
         json_object_set_new(row, "label",
                             json_sprintf("%s (earlier guest)", backup_item(row).name));
@@ -29,7 +29,7 @@ static void add_display_fields_to_backup_row(const ListPage *page, json_t *row)
 
 static char *describe_deletion(const ListPage *page, const json_t *row)
 {
-    g_autofree char *when = page_format_json_timestamp(row, "time");
+    g_autofree char *when = page_format_timestamp((double)backup_item(row).time);
     size_t others = 0;
     const BackupItem backup = backup_item(row);
     WIRE_EACH (backup_item, other, list_page_get_unfiltered_rows(page))

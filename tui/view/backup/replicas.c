@@ -4,18 +4,19 @@
 #include "backend/wire/params/results.h"
 #include "tui/model/units.h"
 
-static void set_duration_text(json_t *row, const char *member, const char *shown)
+static void set_duration_text(json_t *row, const char *member, double seconds)
 {
-    if (json_is_number(json_object_get(row, member)))
-        wire_set_string(row, shown, UNITS_DURATION(page_json_number_or_nan(row, member)));
+    if (!isnan(seconds))
+        wire_set_string(row, member, UNITS_DURATION(seconds));
 }
 
 static void format_replica_row(const ListPage *page, json_t *row)
 {
-    set_duration_text(row, "age", "old");
-    set_duration_text(row, "every", "interval");
-    set_duration_text(row, "max_loss", "loss");
-    if (g_strcmp0(replica_item(row).state, "ready") != 0)
+    const ReplicaItem replica = replica_item(row);
+    set_duration_text(row, "old", UNITS_KNOWN(replica, age));
+    set_duration_text(row, "interval", UNITS_KNOWN(replica, every));
+    set_duration_text(row, "loss", UNITS_KNOWN(replica, max_loss));
+    if (g_strcmp0(replica.state, "ready") != 0)
         wire_set_nonempty_string(row, LIST_ROLE, "warning");
 }
 

@@ -2,7 +2,9 @@
  * migrations that would balance the cluster. */
 #include "tui/view/list_view.h"
 
+#include "backend/placement/answer.h"
 #include "backend/wire/params/results.h"
+#include "tui/model/units.h"
 
 /* ---- rules ---- */
 
@@ -75,15 +77,14 @@ static void add_rebalanced_memory_table(const ListPage *page, const json_t *answ
     const ClusterMovesResult plan = cluster_moves_result(answer);
     static const char *const titles[] = {"Node", "Memory now", "Afterwards", NULL};
     TextTable *table = text_table_new(titles);
-    JSON_EACH (node, plan.nodes) {
-        char *absence = page_format_value(node, "absence");
-        text_table_add_cell(table, page_format_value(node, "node"));
-        text_table_add_cell(
-            table, page_format_usage_bar(out, 10, page_json_number_or_nan(node, "before")));
-        text_table_add_cell(
-            table,
-            absence ? absence
-                    : page_format_usage_bar(out, 10, page_json_number_or_nan(node, "after")));
+    WIRE_EACH (placement_load_row, node, plan.nodes) {
+        text_table_add_cell(table, g_strdup(node.node));
+        text_table_add_cell(table, page_format_usage_bar(out, 10, UNITS_KNOWN(node, before)));
+        if (node.absence)
+            text_table_add_cell(table, g_strdup(node.absence));
+        else
+            text_table_add_cell(table,
+                                page_format_usage_bar(out, 10, UNITS_KNOWN(node, after)));
     }
     page_add_table(out, table);
 

@@ -111,10 +111,14 @@ static void add_corosync_links_table(const ListPage *page, const json_t *row, Pa
         if (!node.local && !g_str_equal(link.node, node.name))
             continue;
 
-        text_table_add_cells_from_json(table, link.json, "node link state");
+        text_table_add_cell(table, g_strdup(link.node));
+        text_table_add_cell(table, g_strdup_printf("%d", (int)link.link));
+        text_table_add_cell(table, g_strdup(link.state));
         text_table_add_cell(
             table, link.given.latency_ms ? g_strdup_printf("%.2f", link.latency_ms) : NULL);
-        text_table_add_cells_from_json(table, link.json, "lost address");
+        text_table_add_cell(table,
+                            link.given.lost ? g_strdup_printf("%d", (int)link.lost) : NULL);
+        text_table_add_cell(table, g_strdup(link.address));
     }
     page_add_table(out, table);
 }

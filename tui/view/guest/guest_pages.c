@@ -265,18 +265,17 @@ static void snapshots_to_rows(const ListPage *page, const json_t *answer, json_t
     const json_t *snapshots = guest_snapshots_result(answer).snapshots;
     for (size_t i = json_array_size(snapshots); i > 0; i--) { /* the newest first */
         json_t *row = list_add_row(rows, json_array_get(snapshots, i - 1));
-        const char *state = wire_get_string(row, "state", "");
-        const bool memory = text_is_any(state, "running", "paused", "with memory");
-        json_object_set_new(row, "holds", json_string(memory ? "disks, memory" : "disks"));
-
         const SnapshotItem snapshot = snapshot_item(row);
+        const bool memory = text_is_any(snapshot.state, "running", "paused", "with memory");
+
+        g_autoptr(GString) holds = g_string_new(memory ? "disks, memory" : "disks");
         if (snapshot.protected)
-            wire_set_string_printf(row, "holds", "%s (protected%s)",
-                                   wire_get_string(row, "holds", ""),
+            g_string_append_printf(holds, " (protected%s)",
                                    snapshot.admin_only ? " by an admin" : "");
         if (snapshot.possibly_damaged)
-            wire_set_string_printf(row, "holds", "%s (possibly damaged)",
-                                   wire_get_string(row, "holds", ""));
+            g_string_append(holds, " (possibly damaged)");
+        wire_set_string(row, "holds", holds->str);
+
         if (snapshot.current)
             wire_set_string(row, "now", "runs on it");
     }
@@ -357,7 +356,7 @@ static char *backup_name_mismatch_warning(const ListPage *page, const json_t *ro
 static char *describe_backup(const ListPage *page, const json_t *row)
 {
     g_autofree char *other = backup_name_mismatch_warning(page, row);
-    g_autofree char *when = page_format_json_timestamp(row, "time");
+    g_autofree char *when = page_format_timestamp((double)backup_item(row).time);
     return g_strdup_printf("It was taken at %s and is on %s.%s%s%s",
                            when ? when : "an unknown time", backup_item(row).storage,
                            json_array_size(list_page_get_unfiltered_rows(page)) == 1

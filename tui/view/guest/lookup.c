@@ -2,6 +2,7 @@
 
 #include "backend/wire/message.h"
 #include "backend/wire/params/results.h"
+#include "backend/wire/values/volume_use.h"
 
 enum { DEADLINE = 15000 /* ms */ };
 
@@ -26,7 +27,7 @@ static void on_answer(const json_t *result, const GError *error, gpointer user)
     WIRE_EACH (cluster_guest_item, guest, cluster_guests_result(result).guests)
         add_guest(lookup, WIRE_OR(guest, id, NULL));
     WIRE_EACH (volume_item, volume, volume_list_result(result).volumes)
-        if (!json_is_null(json_object_get(volume.json, "users")))
+        if (volume_get_use(volume.json) != VOLUME_UNUSED)
             add_guest(lookup, volume.owner);
 
     console_queue_redraw(lookup->console);

@@ -1,11 +1,13 @@
 /* Virtual networks, their zones, their guests' addresses, and forwarded ports. */
 #include "tui/view/list_view.h"
 
+#include "backend/wire/params/results.h"
+
 /* ---- networks ---- */
 
 static void append_node_states_to_detail(const ListPage *page, const json_t *row, Page *out)
 {
-    JSON_MEMBERS (node, state, json_object_get(row, "nodes"))
+    JSON_MEMBERS (node, state, vnet_item(row).nodes)
         page_add_styled_field(
             out, g_strcmp0(json_string_value(state), "ok") == 0 ? ROLE_DIM : ROLE_WARNING, node,
             json_string_value(state));

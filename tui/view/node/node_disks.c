@@ -2,6 +2,7 @@
 #include "tui/view/list_view.h"
 
 #include "backend/wire/params/results.h"
+#include "tui/model/units.h"
 
 static void format_disk_row(const ListPage *page, json_t *row)
 {
@@ -45,7 +46,7 @@ static const ListColumn columns[] = {{"disk", "Disk"},
 static char *describe_disk_to_wipe(const ListPage *page, const json_t *row)
 {
     const DiskItem disk = disk_item(row);
-    g_autofree char *size = page_format_bytes(row, "size");
+    g_autofree char *size = page_format_bytes(UNITS_KNOWN(disk, size));
     return g_strdup_printf("%s on %s: %s, %s, serial %s: %s.", disk.disk, disk.node,
                            size ? size : "no size", WIRE_OR(disk, model, "no model"),
                            WIRE_OR(disk, serial, "unknown"), disk.use);

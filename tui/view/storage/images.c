@@ -76,13 +76,14 @@ static void show_active_image_downloads(const ListPage *page, const json_t *answ
 
 static void create_guest(ListPage *page, const json_t *row)
 {
+    const VolumeItem image = volume_item(row);
     const struct Kind *kind = find_image_kind(wire_get_string(row, "file", ""), NULL);
     if (kind)
         list_begin_action(
             page, "guest.create",
             (ActionCall){.node = list_page_get_node_for_row(page, row),
-                         .preset = json_pack("{s:s,s:O?}", "type", kind->type, kind->parameter,
-                                             json_object_get(row, "volume"))});
+                         .preset = json_pack("{s:s,s:s?}", "type", kind->type, kind->parameter,
+                                             WIRE_OR(image, volume, NULL))});
 }
 
 static const ListSource sources[] = {

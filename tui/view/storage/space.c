@@ -1,6 +1,7 @@
 #include "tui/view/storage/space.h"
 
 #include "backend/wire/params/results.h"
+#include "backend/wire/values/volume_use.h"
 #include "tui/model/units.h"
 #include "tui/view/overview.h"
 #include "tui/view/storage/storage.h"
@@ -25,7 +26,7 @@ static char *format_growth(double bytes)
 
 static const char *describe_use(const VolumeItem *volume)
 {
-    if (json_is_null(json_object_get(volume->json, "users")))
+    if (volume_get_use(volume->json) == VOLUME_UNUSED)
         return "unused";
     if (!volume->users)
         return "file";

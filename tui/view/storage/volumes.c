@@ -2,6 +2,8 @@
 #include "tui/view/storage/storage.h"
 
 #include "backend/wire/params/results.h"
+#include "backend/wire/values/volume_use.h"
+#include "tui/model/units.h"
 
 #include <string.h>
 
@@ -27,17 +29,17 @@ void volume_row_add_display_fields(const ListPage *page, json_t *row)
 char *volume_describe_deletion(const ListPage *page, const json_t *row)
 {
     const VolumeItem volume = volume_item(row);
-    g_autofree char *size = page_format_bytes(row, "allocation");
+    g_autofree char *size = page_format_bytes(UNITS_KNOWN(volume, allocation));
     return g_strdup_printf("%s takes %s on %s.", volume.volume, size ? size : "space",
                            WIRE_OR(volume, node, ""));
 }
 
 static const char *volume_state_text(const json_t *volume)
 {
-    const json_t *users = json_object_get(volume, "users");
+    static const char *const words[] = {[VOLUME_UNUSED] = "unused", [VOLUME_IN_USE] = "in use"};
     if (volume_item(volume).damaged)
         return "damaged";
-    return json_is_null(users) ? "unused" : users ? "in use" : NULL;
+    return words[volume_get_use(volume)];
 }
 
 static void add_volume_display_fields(const ListPage *page, json_t *row)
