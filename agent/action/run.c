@@ -126,9 +126,13 @@ static json_t *list_outcomes(const Action *action)
     json_t *outcomes = json_array();
     ARRAY_EACH (const TargetRun, run, action->runs) {
         g_autoptr(json_t) error = run->error ? describe_error(run) : NULL;
-        const ActionOutcome outcome = {run->target.guest, run->target.name,
-                                       run->target.node,  error,
-                                       run->result,       run->task};
+        const ActionOutcome outcome = {.guest = run->target.guest,
+                                       .name = run->target.name,
+                                       .node = run->target.node,
+                                       .error = error,
+                                       .result = run->result,
+                                       .task = run->task,
+                                       .is_task_error = run->is_task_error};
         (void)json_array_append_new(outcomes, action_outcome_json(&outcome));
     }
     return outcomes;

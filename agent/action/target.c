@@ -4,6 +4,7 @@
 #include "backend/wire/action/origin.h"
 #include "backend/wire/method.h"
 #include "backend/wire/params/guest.h"
+#include "backend/wire/params/results.h"
 #include "backend/wire/quote.h"
 #include "backend/wire/task_text.h"
 #include "backend/wire/values/accept.h"
@@ -32,6 +33,7 @@ static void merge_result(json_t *all, const json_t *result)
 /* Viewers see the action's result, so it must not have a guest's output. */
 static void keep_task(TargetRun *run, const TaskWatch *watch)
 {
+    run->is_task_error = task_item(watch->task).error != NULL;
     if (!watch->task)
         return;
 
@@ -206,6 +208,8 @@ static gboolean make_calls(TargetRun *run, GError **error)
             continue;
         if (EACH_INDEX(step) == 0)
             return FALSE;
+
+        run->is_task_error = FALSE;
         return wire_fail_prefix(error, "only %zu of %zu steps are done: ", EACH_INDEX(step),
                                 json_array_size(run->target.calls));
     }
@@ -224,8 +228,10 @@ static gboolean make_calls_while_off(TargetRun *run, const char *guest, GError *
     if (!downtime_end(run->downtime, run->target.node, guest, &off) && failure)
         g_prefix_error(&off, "%s; then ", failure->message);
 
-    if (off)
+    if (off) {
+        run->is_task_error = FALSE;
         return wire_pass(error, &off);
+    }
     if (failure)
         return wire_pass(error, &failure);
     return TRUE;

@@ -16,6 +16,7 @@ typedef struct {
     /* See ActionOutcome. The caller sets result to an object, and frees all three. */
     json_t *result, *task;
     GError *error;
+    gboolean is_task_error;
     gboolean has_changed; /* a call has succeeded, at least in part */
 } TargetRun;
 

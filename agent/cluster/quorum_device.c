@@ -121,6 +121,10 @@ static gpointer run_status_query(gpointer data, GError **error)
             if (strcmp(facts[i].line, line) == 0)
                 wire_set_string(report, facts[i].name, g_strstrip(colon + 1));
     }
+
+    const char *tls = wire_get_string(report, "tls", NULL);
+    if (tls)
+        wire_set_boolean(report, "encrypted", g_str_has_prefix(tls, "Yes"));
     return report;
 }
 

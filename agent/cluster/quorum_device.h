@@ -24,8 +24,8 @@ void quorum_device_sync_service(QuorumDevice *device, const CorosyncText *conf,
                                 const MembershipView *view);
 void quorum_device_query_status(QuorumDevice *device);
 
-/* Returns the last queried status: state ("Connected"), tls, algorithm, tie_breaker, since; or
- * NULL if unknown. Borrowed. */
+/* Returns the last queried status: state ("Connected"), tls, encrypted, algorithm, tie_breaker,
+ * since; or NULL if unknown. Borrowed. */
 const json_t *quorum_device_last_status(const QuorumDevice *device);
 /* Returns why corosync-qdevice could not be started, or NULL. */
 const char *quorum_device_get_last_error(const QuorumDevice *device);

@@ -179,7 +179,8 @@ static void raise_alarm(AlarmTable *alarms, Alarm *alarm)
     alarm->held = before && before->held;
 
     if (!before && !alarm->logged_elsewhere)
-        event_log_add_full(alarms->agent->events, alarm->quote, EVENT_CODE_ALARM_RAISED,
+        event_log_add_full(alarms->agent->events,
+                           &(EventDetails){EVENT_CODE_ALARM_RAISED, alarm->quote},
                            alarm->severity, alarm->object, NULL, "%s", alarm->text);
     publish_alarm(alarms, alarm, !before);
     g_hash_table_replace(alarms->raised, alarm->key, alarm);
@@ -204,8 +205,8 @@ static void clear_alarm(AlarmTable *alarms, const char *key)
         return;
 
     if (!alarm->logged_elsewhere)
-        event_log_add_with_code(alarms->agent->events, EVENT_CODE_ALARM_CLEARED, EVENT_INFO,
-                                NULL, NULL, "over: %s", alarm->first_text);
+        event_log_add_full(alarms->agent->events, &(EventDetails){EVENT_CODE_ALARM_CLEARED},
+                           EVENT_INFO, NULL, NULL, "over: %s", alarm->first_text);
 
     g_clear_pointer(&alarms->problems, json_decref);
     inventory_remove_object(alarms->agent->inventory, OBJECT_ALARM, key);

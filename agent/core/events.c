@@ -66,9 +66,8 @@ static gboolean is_fault(const char *code, EventSeverity severity, const char *w
     return severity == EVENT_WARNING && !who;
 }
 
-void event_log_add_full(EventLog *log, const json_t *quote, const char *code,
-                        EventSeverity severity, const char *object, const char *who,
-                        const char *format, ...)
+void event_log_add_full(EventLog *log, const EventDetails *details, EventSeverity severity,
+                        const char *object, const char *who, const char *format, ...)
 {
     static const char *const severities[] = {"info", "warning", "error"};
     g_autofree char *written = TEXT_FROM_ARGUMENTS(format);
@@ -85,20 +84,23 @@ void event_log_add_full(EventLog *log, const json_t *quote, const char *code,
                                   .object = object,
                                   .text = text,
                                   .who = who,
-                                  .code = code,
-                                  .quote = quote},
+                                  .code = details->code,
+                                  .quote = details->quote,
+                                  .task = details->task,
+                                  .storages = details->storages},
                     NULL, NULL);
-    if (log->on_fault && is_fault(code, severity, who))
-        log->on_fault(object, text, quote, log->user);
+    if (log->on_fault && is_fault(details->code, severity, who))
+        log->on_fault(object, text, details->quote, log->user);
 
     char *id = g_strdup_printf("%016" G_GINT64_MODIFIER "x-%s", log->last, log->agent->node);
     inventory_update(log->agent->inventory, OBJECT_EVENT, id,
-                     json_pack("{s:s,s:f,s:s,s:o,s:o,s:o,s:s,s:o*}", "node", log->agent->node,
-                               "time", (double)now / G_USEC_PER_SEC, "severity",
-                               severities[severity], "object", wire_json_string_new(object),
-                               "text", wire_json_string_new(text), "who",
-                               wire_json_string_new(who), "code", code, QUOTE_MEMBER,
-                               json_deep_copy(quote)));
+                     json_pack("{s:s,s:f,s:s,s:o,s:o,s:o,s:s,s:o*,s:s*,s:o*}", "node",
+                               log->agent->node, "time", (double)now / G_USEC_PER_SEC,
+                               "severity", severities[severity], "object",
+                               wire_json_string_new(object), "text", wire_json_string_new(text),
+                               "who", wire_json_string_new(who), "code", details->code,
+                               QUOTE_MEMBER, json_deep_copy(details->quote), "task",
+                               details->task, "storages", json_deep_copy(details->storages)));
     g_queue_push_tail(&log->shown, id);
     if (g_queue_get_length(&log->shown) > EVENTS_SHOWN) {
         g_autofree char *oldest = g_queue_pop_head(&log->shown);

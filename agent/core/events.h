@@ -28,9 +28,17 @@ typedef void (*EventFault)(const char *object, const char *text, const json_t *q
                            gpointer user);
 void event_log_watch_faults(EventLog *log, EventFault on_fault, gpointer user);
 
-/* quote (backend/wire/quote.h), object and who may be NULL. */
-#define event_log_add(log, ...)           event_log_add_with_code(log, EVENT_CODE_OTHER, __VA_ARGS__)
-#define event_log_add_with_code(log, ...) event_log_add_full(log, NULL, __VA_ARGS__)
-void event_log_add_full(EventLog *log, const json_t *quote, const char *code,
-                        EventSeverity severity, const char *object, const char *who,
-                        const char *format, ...) G_GNUC_PRINTF(7, 8);
+/* All but the code may be NULL. */
+typedef struct {
+    const char *code;       /* backend/wire/event_codes.h */
+    const json_t *quote;    /* backend/wire/quote.h */
+    const char *task;       /* the task whose end the event reports */
+    const json_t *storages; /* with task: an array of the storages that it names */
+} EventDetails;
+
+/* object and who may be NULL. */
+#define event_log_add(log, ...)                                                                \
+    event_log_add_full(log, &(EventDetails){EVENT_CODE_OTHER}, __VA_ARGS__)
+void event_log_add_full(EventLog *log, const EventDetails *details, EventSeverity severity,
+                        const char *object, const char *who, const char *format, ...)
+    G_GNUC_PRINTF(6, 7);

@@ -1,6 +1,7 @@
 #include "agent/local/database.h"
 
 #include "agent/local/task_brief.h"
+#include "backend/base/text.h"
 #include "backend/wire/method.h"
 #include "backend/wire/quote.h"
 
@@ -37,6 +38,8 @@ static const char additions[] =
     "  caller TEXT NOT NULL) STRICT;"
     "CREATE TABLE IF NOT EXISTS event_code (event INTEGER PRIMARY KEY, code TEXT) STRICT;"
     "CREATE TABLE IF NOT EXISTS event_output (event INTEGER PRIMARY KEY, output TEXT) STRICT;"
+    "CREATE TABLE IF NOT EXISTS event_task (event INTEGER PRIMARY KEY, task TEXT NOT NULL,"
+    "  storages TEXT) STRICT;"
     "CREATE TABLE IF NOT EXISTS guest_history (id INTEGER PRIMARY KEY,"
     "  identity TEXT NOT NULL, kind TEXT NOT NULL, entry TEXT NOT NULL) STRICT;"
     "CREATE INDEX IF NOT EXISTS guest_history_kind ON guest_history (identity, kind);"
@@ -223,6 +226,10 @@ void local_db_delete_old_records(Local *local, guint task_days, DatabaseDone don
         statements,
         sql_statement_new("DELETE FROM event_output WHERE event NOT IN (SELECT id FROM event)",
                           NULL));
+    json_array_append_new(
+        statements,
+        sql_statement_new("DELETE FROM event_task WHERE event NOT IN (SELECT id FROM event)",
+                          NULL));
 
     enqueue_sql_write_statements(local, statements, done, user);
 }
@@ -264,7 +271,17 @@ void local_event_add(Local *local, const LocalEvent *event, DatabaseDone done, g
     json_t *output =
         sql_statement_new("INSERT OR REPLACE INTO event_output VALUES (last_insert_rowid(), ?)",
                           json_to_sql_text_param(event->quote), NULL);
-    enqueue_sql_write_statements(local, json_pack("[o,o,o]", insert, code, output), done, user);
+    json_t *statements = json_pack("[o,o,o]", insert, code, output);
+
+    if (event->task)
+        json_array_append_new(
+            statements,
+            sql_statement_new(
+                "INSERT OR REPLACE INTO event_task VALUES (last_insert_rowid(), ?, ?)",
+                wire_json_string_new(event->task), json_to_sql_text_param(event->storages),
+                NULL));
+
+    enqueue_sql_write_statements(local, statements, done, user);
 }
 
 void local_history_add(Local *local, const char *identity, const char *kind,
@@ -392,7 +409,7 @@ static json_t *column_value(sqlite3_stmt *statement, int column)
     case SQLITE_NULL:
         return json_null();
     default:
-        if (g_str_equal(sqlite3_column_name(statement, column), QUOTE_MEMBER))
+        if (text_is_any(sqlite3_column_name(statement, column), QUOTE_MEMBER, "storages"))
             return parse_sql_column_as_json(statement, column);
         return wire_json_string_new(database_column_text(statement, column));
     }
@@ -446,12 +463,14 @@ void local_db_list_lost_nodes(Local *local, LocalRowsCallback done, gpointer use
 void local_event_list(Local *local, const char *before, guint limit, LocalRowsCallback done,
                       gpointer user)
 {
-    queue_paged_query(local,
-                      "SELECT id, time, severity, object, text, who, code, output"
-                      "  FROM event LEFT JOIN event_code ON event_code.event = id"
-                      "  LEFT JOIN event_output ON event_output.event = id"
-                      "  WHERE id < ?1 ORDER BY id DESC LIMIT ?2",
-                      before, limit, done, user);
+    queue_paged_query(
+        local,
+        "SELECT id, time, severity, object, text, who, code, output, task, storages"
+        "  FROM event LEFT JOIN event_code ON event_code.event = id"
+        "  LEFT JOIN event_output ON event_output.event = id"
+        "  LEFT JOIN event_task ON event_task.event = id"
+        "  WHERE id < ?1 ORDER BY id DESC LIMIT ?2",
+        before, limit, done, user);
 }
 
 static gboolean add_history_entry(sqlite3_stmt *row, gpointer entries, GError **error)

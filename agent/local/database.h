@@ -68,15 +68,17 @@ typedef struct {
     const char *severity; /* info, warning or error */
     const char *object;   /* or NULL */
     const char *text;
-    const char *who;     /* or NULL */
-    const char *code;    /* backend/wire/event_codes.h, or NULL */
-    const json_t *quote; /* backend/wire/quote.h, or NULL */
+    const char *who;        /* or NULL */
+    const char *code;       /* backend/wire/event_codes.h, or NULL */
+    const json_t *quote;    /* backend/wire/quote.h, or NULL */
+    const char *task;       /* or NULL */
+    const json_t *storages; /* with task: an array of names, or NULL */
 } LocalEvent;
 void local_event_add(Local *local, const LocalEvent *event, DatabaseDone done, gpointer user);
 
 /* rows: a JSON array, newest first, borrowed; NULL with an error. An audit row
- * has id, time, who, uid, token, method, object, params, result; an event id, time,
- * severity, object, text, who. The ids sort by time. before: an id, or NULL. */
+ * has id, time, who, uid, token, method, object, params, result; an event id, time
+ * and the members of LocalEvent. The ids sort by time. before: an id, or NULL. */
 typedef void (*LocalRowsCallback)(json_t *rows, const GError *error, gpointer user);
 void local_audit_list(Local *local, const char *before, guint limit, LocalRowsCallback done,
                       gpointer user);

@@ -218,15 +218,23 @@ static void log_task_end(const TaskManager *manager, const TaskInfo *info)
     g_autofree char *outcome = task_info_outcome(info),
                     *warning = task_info_join_warnings(info);
 
-    if (outcome)
-        event_log_add(events, warning ? EVENT_WARNING : EVENT_INFO, info->object, info->owner,
-                      "%s%s%s", outcome, warning ? ". Warning: " : "", warning ? warning : "");
-    else if (info->state == TASK_FAILED)
-        event_log_add_full(events, quote_get(info->result), EVENT_CODE_TASK_FAILED, EVENT_ERROR,
-                           info->object, info->owner, "Could not %s: %s", wanted,
+    g_autoptr(json_t) storages = task_list_storages(info->method, info->params, info->result);
+    EventDetails details = {EVENT_CODE_OTHER, .task = info->id, .storages = storages};
+
+    if (outcome) {
+        event_log_add_full(events, &details, warning ? EVENT_WARNING : EVENT_INFO, info->object,
+                           info->owner, "%s%s%s", outcome, warning ? ". Warning: " : "",
+                           warning ? warning : "");
+    } else if (info->state == TASK_FAILED) {
+        details.code = EVENT_CODE_TASK_FAILED;
+        details.quote = quote_get(info->result);
+        event_log_add_full(events, &details, EVENT_ERROR, info->object, info->owner,
+                           "Could not %s: %s", wanted,
                            info->error ? info->error : "the reason is not known");
-    else
-        event_log_add(events, EVENT_INFO, info->object, info->owner, "Cancelled: %s", title);
+    } else {
+        event_log_add_full(events, &details, EVENT_INFO, info->object, info->owner,
+                           "Cancelled: %s", title);
+    }
 }
 
 static void survey_unasked(const TaskManager *manager)

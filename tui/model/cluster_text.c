@@ -19,7 +19,7 @@ char *qdevice_describe(const json_t *device)
                            status.voting ? "votes" : "GIVES NO VOTE", votes,
                            votes == 1 ? "" : "s", WIRE_OR(status, algorithm, "?"),
                            WIRE_OR(status, state, "not known"),
-                           g_str_has_prefix(status.tls, "Yes") ? ", TLS" : "");
+                           status.encrypted ? ", TLS" : "");
 }
 
 char *member_format_membership_state(const json_t *node, double now)

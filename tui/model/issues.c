@@ -288,7 +288,7 @@ static void sort_and_index_reports(const Collector *self)
 
 static json_t *find_issue_of_node(const Collector *self, const char *name)
 {
-    g_autofree char *key = g_strconcat("down ", name, NULL);
+    g_autofree char *key = g_strconcat(ISSUE_NODE_PREFIX, name, NULL);
     return json_object_get(self->issues, key);
 }
 
@@ -640,9 +640,8 @@ static bool is_event_already_reported(const Model *model, const ModelEvent *even
         if (alarm->object == event->object)
             return true;
 
-    if (event->code)
-        return g_str_equal(event->code, EVENT_CODE_TASK_FAILED);
-    return g_str_has_prefix(event->text, "Could not "); /* stored without a code */
+    /* One that was stored without a code may be a task's. */
+    return !event->code || g_str_equal(event->code, EVENT_CODE_TASK_FAILED);
 }
 
 static void add_missed_error_events(const Collector *self)
@@ -683,16 +682,29 @@ static void add_news_of_returned_node(const Collector *self, const ModelNode *no
 
 /* ---- the list ---- */
 
+typedef enum { REACH_NODE, REACH_GUESTS, REACH_OTHER, REACH_COUNT } Reach;
+
+enum {
+    RANK_ERROR = 0,
+    RANK_WARNING = RANK_ERROR + REACH_COUNT,
+    RANK_PAST = RANK_WARNING + REACH_COUNT,
+    RANK_ADVICE
+};
+
+static Reach get_reach(const Issue *issue)
+{
+    if (g_str_has_prefix(issue->key, ISSUE_NODE_PREFIX))
+        return REACH_NODE;
+    return issue->guests ? REACH_GUESTS : REACH_OTHER;
+}
+
 static int issue_sort_rank(const Issue *issue)
 {
-    const bool is_of_node = g_str_has_prefix(issue->key, "down ");
-    const int reach = is_of_node ? 0 : issue->guests ? 1 : 2;
-
     if (g_str_equal(issue->severity, "error"))
-        return reach;
+        return RANK_ERROR + (int)get_reach(issue);
     if (g_str_equal(issue->severity, "warning"))
-        return 3 + reach;
-    return g_str_equal(issue->severity, "past") ? 6 : 7;
+        return RANK_WARNING + (int)get_reach(issue);
+    return g_str_equal(issue->severity, "past") ? RANK_PAST : RANK_ADVICE;
 }
 
 static int compare_issues(gconstpointer a, gconstpointer b)

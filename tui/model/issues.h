@@ -45,6 +45,8 @@ WIRE_STRUCT(Issue, issue_of, ISSUE_MEMBERS)
 #define ISSUE_RESTART_AGENT "systemctl restart gantryd"
 /* Begins the key of a line that stands for all advice of one check. */
 #define ISSUE_CHECK_PREFIX "check/"
+/* Begins the key of the line of a node that is down or silent. */
+#define ISSUE_NODE_PREFIX "down "
 
 /* All members may be zero. Times are seconds since 1970. */
 typedef struct {

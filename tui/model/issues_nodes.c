@@ -232,7 +232,7 @@ static json_t *describe_silence(const Model *model, const ModelNode *node, const
 
 json_t *issue_new_for_node(const Model *model, const ModelNode *node)
 {
-    g_autofree char *key = g_strconcat("down ", node->name, NULL);
+    g_autofree char *key = g_strconcat(ISSUE_NODE_PREFIX, node->name, NULL);
     const ModelAlarm *isolation = find_peer_alarm_for_isolated_node(model, node);
     if (isolation)
         return describe_isolation(model, node, key, isolation->since);

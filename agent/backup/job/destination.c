@@ -236,13 +236,21 @@ static char *format_command_to_choose(const Redirection *job)
     return g_strdup_printf("gantry schedule set %s --with storage=STORAGE", job->name);
 }
 
+static gboolean lacks_default(const json_t *defaults)
+{
+    JSON_MEMBERS (node, storage, defaults)
+        if (g_strcmp0(json_string_value(storage), NOWHERE) == 0)
+            return TRUE;
+    return FALSE;
+}
+
 static char *describe_redirection(const Redirection *job)
 {
     const char *noun = schedule_noun_for_method(schedule_document(job->schedule).method);
     g_autofree char *from = describe_defaults(job->from);
     g_autofree char *to = describe_defaults(job->to);
     g_autofree char *command = format_command_to_choose(job);
-    const char *effect = strstr(to, NOWHERE) ? ", and fails without one" : "";
+    const char *effect = lacks_default(job->to) ? ", and fails without one" : "";
 
     return g_strdup_printf("%s %s now uses %s (before: %s)%s. To choose its storage, run '%s'",
                            noun, job->name, to, from, effect, command);

@@ -15,7 +15,7 @@ def device(node):
 
 def voting(node):
     found = device(node)
-    return found and (found["voting"], found["votes"], found["state"], found["tls"][:3])
+    return found and (found["voting"], found["votes"], found["state"], found["tls"][:3], found["encrypted"])
 
 
 def flags(node):
@@ -87,7 +87,8 @@ def by_console():
 def added(lab, nodes):
     check("a device is added from the console, which then shows it", by_console())
     for node in nodes:
-        becomes(f"it votes on {node.name}, over TLS", (True, 1, "Connected", "Yes"), lambda node=node: voting(node))
+        becomes(f"it votes on {node.name}, over TLS", (True, 1, "Connected", "Yes", True),
+                lambda node=node: voting(node))
         becomes(f"which corosync-quorumtool says on {node.name}", ["A,V", "A,V"], lambda node=node: flags(node))
         becomes(f"nothing is wrong on {node.name}", "", node.problems)
     becomes("three votes are expected", (3, 3, 2),

@@ -96,16 +96,25 @@ static void test_audit_and_events(Fixture *fixture, gconstpointer data)
     g_assert_cmpstr(row_text(fixture, 0, "result"), ==, "result 0");
 
     g_autofree char *large = g_strnfill(LOCAL_TEXT_MAX + 10, 'x');
+    g_autoptr(json_t) storages = json_pack("[s,s]", "local", "vault");
     local_event_add(fixture->local, &(LocalEvent){.severity = "info", .text = large}, on_done,
                     fixture);
     local_event_add(fixture->local,
-                    &(LocalEvent){.severity = "error", .text = "bad \xff byte", .who = "bob"},
+                    &(LocalEvent){.severity = "error",
+                                  .text = "bad \xff byte",
+                                  .who = "bob",
+                                  .task = "t1",
+                                  .storages = storages},
                     on_done, fixture);
     local_event_list(fixture->local, NULL, 10, on_rows, fixture);
     WAIT_FOR(fixture->done == 8);
     g_assert_cmpuint(json_array_size(fixture->rows), ==, 2);
     g_assert_cmpstr(row_text(fixture, 0, "text"), ==, "bad \xef\xbf\xbd byte");
     g_assert_cmpuint(strlen(row_text(fixture, 1, "text")), ==, LOCAL_TEXT_MAX);
+    g_assert_cmpstr(row_text(fixture, 0, "task"), ==, "t1");
+    g_assert_true(
+        json_equal(json_object_get(json_array_get(fixture->rows, 0), "storages"), storages));
+    g_assert_true(json_is_null(json_object_get(json_array_get(fixture->rows, 1), "task")));
 }
 
 static void save_task(Fixture *fixture, gint64 time, TaskState state, gboolean unrecovered)

@@ -456,9 +456,9 @@ static void test_units(void)
 
 static void test_device(void)
 {
-    g_autoptr(json_t) device = json_pack(
-        "{s:s,s:s,s:i,s:b,s:s,s:s}", "host", "10.0.0.9", "algorithm", "ffsplit", "votes", 1,
-        "voting", 1, "state", "Connected", "tls", "Yes (client certificate sent)");
+    g_autoptr(json_t) device =
+        json_pack("{s:s,s:s,s:i,s:b,s:s,s:b}", "host", "10.0.0.9", "algorithm", "ffsplit",
+                  "votes", 1, "voting", 1, "state", "Connected", "encrypted", 1);
     g_autofree char *words = qdevice_describe(device);
     g_assert_cmpstr(words, ==, "10.0.0.9: votes, 1 vote, ffsplit, Connected, TLS");
     g_assert_true(qdevice_is_voting(device));

@@ -10,8 +10,6 @@
 #include "tui/command/action/print_plan.h"
 #include "tui/command/warning.h"
 
-#include <string.h>
-
 typedef struct {
     const SelectedGuest *guest;
     Connection *host; /* the node that runs its action */
@@ -166,8 +164,7 @@ static void set_error_of_part(const Part *part, GError **error)
 {
     const ActionOutcome outcome = action_outcome(part->outcome);
     const PlanObstacle obstacle = plan_obstacle(outcome.error);
-    const TaskItem task = task_item(part->task);
-    if (task.error && g_str_has_prefix(task.error, obstacle.text))
+    if (outcome.is_task_error)
         (void)command_fail_as_task_did(part->guest->connection, part->task, error);
     else if (!part->task && wire_error_from_name(obstacle.code) == WIRE_ERROR_CANCELLED)
         wire_error_set(error, WIRE_ERROR_CANCELLED, "nothing was done");
@@ -196,7 +193,7 @@ static void print_notes(const CommandContext *cmd, const Part *part)
     for (size_t i = 0; cmd->results && i < G_N_ELEMENTS(lists); i++) {
         JSON_EACH (note, json_object_get(result, lists[i])) {
             g_autofree char *named = g_strdup_printf("%s: %s", name, json_string_value(note));
-            if (json_is_string(note) && !strstr(json_string_value(note), name))
+            if (json_is_string(note))
                 (void)json_string_set(note, named);
         }
     }

@@ -3,19 +3,16 @@
  * rows. */
 #include "tui/view/list_view.h"
 
-#include "backend/wire/event_codes.h"
 #include "backend/wire/params/results.h"
 #include "backend/wire/task.h"
 #include "backend/wire/task_text.h"
 #include "tui/model/audit.h"
-#include "tui/model/match.h"
 #include "tui/model/task_text.h"
 #include "tui/view/views.h"
 
 #include <math.h>
 
 enum { AUDITED /* in sources */, AGAIN = 10 /* s */ };
-enum { LOGGED_WITHIN = 5 /* s from a task's end to its event */ };
 
 typedef struct {
     const ListPage *page;
@@ -38,10 +35,9 @@ static bool is_in_scope(const Timeline *self, const json_t *row)
     const char *object = WIRE_OR(event, object, "");
     if (!*subject->id)
         return true;
-    if (subject->kind == OBJECT_STORAGE && g_str_equal(object, subject->id))
-        return true;
     if (subject->kind == OBJECT_STORAGE)
-        return match_words(subject->id, WIRE_OR(event, text, "")) >= MATCH_WORDS;
+        return g_str_equal(object, subject->id) ||
+               wire_strings_contain(event.storages, subject->id);
 
     const char *node = get_node_name(self, subject->node);
     return g_strcmp0(WIRE_OR(event, node, ""), node) == 0 || g_strcmp0(object, node) == 0;
@@ -75,27 +71,6 @@ static void add_row(const Timeline *self, guint node, json_t *row)
 
 /* ---- events ---- */
 
-static bool reports_end_of_task(const ModelEvent *event, const ModelTask *task)
-{
-    if (!(fabs(event->time - task->ended) < LOGGED_WITHIN))
-        return false;
-    if (event->base.node != task->base.node || g_strcmp0(event->who, task->owner) != 0)
-        return false;
-    if (task->outcome)
-        return event->text && g_str_has_prefix(event->text, task->outcome);
-
-    return task->error && g_strcmp0(event->code, EVENT_CODE_TASK_FAILED) == 0 &&
-           g_strcmp0(event->object, task->object) == 0;
-}
-
-static const ModelTask *find_task_of_event(const Timeline *self, const ModelEvent *event)
-{
-    PTR_EACH (const ModelTask, task, model_get_objects_of_kind(self->model, OBJECT_TASK))
-        if (reports_end_of_task(event, task) && !json_object_get(self->of_task, task->base.id))
-            return task;
-    return NULL;
-}
-
 static void add_event(const Timeline *self, const ModelEvent *event)
 {
     json_t *row = json_pack("{s:f}", "time", isnan(event->time) ? 0 : event->time);
@@ -106,11 +81,16 @@ static void add_event(const Timeline *self, const ModelEvent *event)
     set_user(row, event->who);
     wire_set_nonempty_string(row, "text", event->text);
 
-    const ModelTask *task = find_task_of_event(self, event);
-    if (task) {
-        wire_set_string(row, "task", task->base.id);
-        json_object_set(self->of_task, task->base.id, row);
+    if (event->storages) {
+        g_auto(GStrv) storages = g_strsplit(event->storages, " ", -1);
+        json_object_set_new(row, "storages", wire_array_from_strv(storages));
     }
+
+    if (event->task)
+        json_object_set(self->of_task, event->task, row);
+    if (event->task &&
+        model_find_object(self->model, event->base.node, OBJECT_TASK, event->task))
+        wire_set_string(row, "task", event->task);
     add_row(self, event->base.node, row);
 }
 
@@ -145,6 +125,10 @@ static void add_call(const Timeline *self, guint node, json_t *entry)
     wire_set_string(row, "severity", outcome && !task ? "warning" : "info");
     wire_set_nonempty_string(row, "task", task ? task->id : NULL);
     set_user(row, WIRE_OR(call, token, call.who));
+
+    g_autoptr(json_t) params = task_text_get_rpc_params(entry);
+    json_object_set_new(row, "storages",
+                        task_list_storages(WIRE_OR(call, method, ""), params, NULL));
     add_row(self, node, row);
 }
 
@@ -201,10 +185,7 @@ static void show_audited_call_parameters(const ListPage *page, const json_t *row
 {
     const AuditItem call = audit_item(row);
     const WireMethod *method = wire_method_find(WIRE_OR(call, method, ""));
-    /* An entry may have its parameters as JSON text. */
-    const char *encoded = json_string_value(call.params);
-    g_autoptr(json_t) params = encoded ? json_loads(encoded, 0, NULL) : NULL;
-    const json_t *given = encoded ? params : call.params;
+    g_autoptr(json_t) given = task_text_get_rpc_params(row);
 
     for (const WireParameter *one = method ? method->parameters : NULL; one && one->name;
          one++) {
@@ -239,7 +220,7 @@ static void open_log(ListPage *page, const json_t *row)
 static void undo_change(ListPage *page, const json_t *row)
 {
     const ModelObject *guest = find_object_of_row(page, row, OBJECT_GUEST);
-    const char *task = wire_get_string(row, "task", NULL);
+    const char *task = event_item(row).task;
     if (!guest)
         return;
     if (!task) {
