@@ -52,6 +52,11 @@ static const char additions[] =
 #define SELECT_TASKS "SELECT " COLUMNS ", (SELECT caller FROM task_caller WHERE task = id)"
 #define OPEN         "(state IN ('queued', 'running') OR unrecovered = 1)"
 
+/* A JSON string cannot hold this text, since its quotes would be escaped. */
+#define NO_DRY_RUN                                                                             \
+    "NOT EXISTS (SELECT 1 FROM task_caller WHERE task = id AND instr(caller, "                 \
+    "'\"dry_run\":true'))"
+
 #define DAYS(days) ((days)*86400.0)
 
 Local *local_database_open(const char *path, DatabaseHealthChanged changed, gpointer user)
@@ -585,7 +590,7 @@ void local_task_list(Local *local, const char *before, guint limit, LocalTasks d
                      gpointer user)
 {
     query_tasks(local,
-                SELECT_TASKS " FROM task WHERE ?1 IS NULL OR id < ?1"
+                SELECT_TASKS " FROM task WHERE (?1 IS NULL OR id < ?1) AND " NO_DRY_RUN
                              "  ORDER BY id DESC LIMIT ?2",
                 before, limit, done, user);
 }
@@ -597,9 +602,8 @@ void local_task_list_brief(Local *local, guint limit, LocalTasks done, gpointer 
                 "SELECT id, method, object, name, native, owner, uid,"
                 "  iif(instr(params, 'api_label'), params, NULL), boot, state, created,"
                 "  started, ended, error, code, field, iif(error IS NULL, NULL, result),"
-                "  unrecovered, (SELECT caller FROM task_caller"
-                "    WHERE task = id AND instr(caller, 'dry_run'))"
-                " FROM task ORDER BY id DESC LIMIT ?2",
+                "  unrecovered, NULL"
+                " FROM task WHERE " NO_DRY_RUN " ORDER BY id DESC LIMIT ?2",
                 NULL, limit, done, user);
 }
 

@@ -49,7 +49,8 @@ typedef void (*LocalTasks)(GPtrArray *tasks, const GError *error, gpointer user)
 /* Loads all tasks that have not ended or await recovery, and the newest others up to limit;
  * oldest first. */
 void local_task_load_open_and_recent(Local *local, guint limit, LocalTasks done, gpointer user);
-/* Lists the tasks older than the task ID `before` (NULL: all tasks), newest first. */
+/* Lists the tasks older than the task ID `before` (NULL: all tasks), newest first, without dry
+ * runs. */
 void local_task_list(Local *local, const char *before, guint limit, LocalTasks done,
                      gpointer user);
 void local_task_find(Local *local, const char *id, LocalTasks done, gpointer user);

@@ -3,8 +3,8 @@
 
 #include "agent/local/database.h"
 
-/* Lists the newest tasks, with what task_info_brief_json() and task_info_is_dry_run() read.
- * Their parameters, results and callers may be missing, so they must never authorize a call. */
+/* Lists the newest tasks, without dry runs, with what task_info_brief_json() reads. They lack
+ * their callers, and may lack parameters and results, so they must never authorize a call. */
 void local_task_list_brief(Local *local, guint limit, LocalTasks done, gpointer user);
 
 /* Returns a new object with these members of task_info_json(), unless null or false: id,

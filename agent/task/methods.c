@@ -29,9 +29,7 @@ static void on_tasks_listed(GPtrArray *tasks, const GError *error, gpointer user
     const bool brief = task_list_params(request->params).brief;
     json_t *list = json_array();
     PTR_EACH (const TaskInfo, info, tasks)
-        if (!task_info_is_dry_run(info))
-            json_array_append_new(list,
-                                  describe_listed_task(request->agent->tasks, info, brief));
+        json_array_append_new(list, describe_listed_task(request->agent->tasks, info, brief));
     request_reply_with_result(request, json_pack("{s:o}", "tasks", list));
 }
 

@@ -5,10 +5,12 @@ import json
 import lib
 from acting import act, vm
 from lib import becomes, check, holds, proves, same, until
+from making import MIB
 from terminal import Terminal
 
 NODES = {"a": "node1", "b": "node2", "c": "node2"}
 MAIL = "/srv/shared/mail"
+FIRST_ASKED = 200  # tasks, by `task ls`
 
 
 def prepare(lab):
@@ -54,6 +56,33 @@ def listing(lab):
                    "node2 +Take a snapshot of c .*done", "Enter open the child")
         console.go(["Down", "Down", "Enter"], max(tasks.values()))
         console.go("Escape", parent["id"])
+
+
+def limit(lab):
+    rpc = lab.rpc()
+    earlier = act(rpc, ["a"], "guest.snapshot", name="earlier")
+    steps = [{"method": "guest.configure", "params": {"memory": 32 * MIB}, "depends": True}] * (FIRST_ASKED // 4)
+    later = [rpc.task("action.run", guests=["a"], work={"calls": steps}) for _ in range(4)]
+    same("actions have many children", {"done"}, {task["state"] for task in later})
+
+    table = lab.gantry("task", "ls", "--limit", "5")
+    same("they do not count towards the limit", [],
+         [task["id"] for task in (earlier, *later) if task["id"] not in table])
+
+
+def ends(lab):
+    parent = act(lab.rpc(), ["a"], "guest.disk_add", size=MIB, storage="local")
+    child = children(lab, parent)["a"]
+    same("an event names its task, and that task's storage", [["local"]],
+         [event["storages"] for event in lab.gantry_json("event", "ls") if event.get("task") == child])
+
+    def fail(*names):
+        steps = [{"method": "guest.snapshot", "params": {"name": name}, "depends": True} for name in names]
+        outcome = lab.rpc().task("action.run", guests=["a"], work={"calls": steps})["result"]["targets"][0]
+        return outcome["error"]["text"] == outcome["task"]["error"], outcome.get("is_task_error", False)
+
+    same("an action adds to the error of a later step", (False, False), fail("twice", "twice"))
+    same("but not to that of its first", (True, True), fail("twice"))
 
 
 def told_once(lab):
@@ -123,4 +152,4 @@ def tenant(lab):
          [task for task in (own["id"], other["id"], *children(lab, other).values()) if task in table])
 
 
-lib.run_cases([listing, told_once, sequence, migration, tenant], nodes=2, cluster=True, prepare=prepare)
+lib.run_cases([listing, told_once, sequence, migration, tenant, ends, limit], nodes=2, cluster=True, prepare=prepare)

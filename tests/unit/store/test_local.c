@@ -292,8 +292,7 @@ static void on_brief_tasks(GPtrArray *tasks, const GError *error, gpointer user)
 {
     g_autoptr(json_t) rows = json_array();
     PTR_EACH (const TaskInfo, info, tasks)
-        if (!task_info_is_dry_run(info))
-            json_array_append_new(rows, task_info_brief_json(info));
+        json_array_append_new(rows, task_info_brief_json(info));
     on_rows(rows, error, user);
 }
 
@@ -318,12 +317,19 @@ static void test_brief_tasks(Fixture *fixture, gconstpointer data)
     info->caller->is_dry_run = TRUE;
     local_task_save(fixture->local, info, on_done, fixture);
 
-    local_task_list_brief(fixture->local, 10, on_brief_tasks, fixture);
+    /* The dry run does not count towards the limit. */
+    local_task_list_brief(fixture->local, 1, on_brief_tasks, fixture);
     WAIT_FOR(fixture->done == 3);
     g_assert_cmpuint(json_array_size(fixture->rows), ==, 1);
     g_assert_cmpuint(json_object_size(json_array_get(fixture->rows, 0)), ==, 11);
     JSON_MEMBERS (name, value, json_array_get(fixture->rows, 0))
         g_assert_true(json_equal(value, json_object_get(whole, name)));
+
+    local_task_list(fixture->local, NULL, 1, on_tasks, fixture);
+    WAIT_FOR(fixture->done == 4);
+    g_assert_cmpuint(fixture->tasks->len, ==, 1);
+    g_assert_cmpstr(g_ptr_array_index(fixture->tasks, 0), ==,
+                    wire_get_string(whole, "id", NULL));
 }
 
 int main(int argc, char **argv)

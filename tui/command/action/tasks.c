@@ -7,7 +7,7 @@
 #include "tui/command/context.h"
 #include "tui/command/extra_parameters.h"
 
-enum { LIST_SHORT = 200, LIST_LONG = 10000 };
+enum { LIST_SHORT = 200, LIST_LONG = 10000, GROWTH = 4 };
 
 static const CommandColumn child_columns[] = {{"id", "CHILD"},    {"method", "WHAT", AS_TITLE},
                                               {"node", "NODE"},   {"state", "STATE"},
@@ -38,34 +38,62 @@ static json_t *drop_children(json_t *tasks)
     return rest;
 }
 
+/* Returns the node's count after this step. */
+static gint64 count_up(json_t *counts, const char *node)
+{
+    const gint64 count = wire_get_integer(counts, node, 0) + 1;
+    wire_set_integer(counts, node, count);
+    return count;
+}
+
+/* Whether a node has sent all that was asked, yet fewer than `limit` tasks without a parent. */
+static gboolean lacks_parents(const json_t *tasks, gint64 asked, gint64 limit)
+{
+    g_autoptr(json_t) listed = json_object();
+    g_autoptr(json_t) parents = json_object();
+    WIRE_EACH (task_item, task, tasks) {
+        const char *node = WIRE_OR(task, node, "");
+        if (!task.parent)
+            (void)count_up(parents, node);
+        if (count_up(listed, node) == asked && wire_get_integer(parents, node, 0) < limit)
+            return TRUE;
+    }
+    return FALSE;
+}
+
 /* Returns a new array with the first `limit` tasks of each node. */
 static json_t *keep_newest(const json_t *tasks, gint64 limit)
 {
     g_autoptr(json_t) counts = json_object();
     json_t *kept = json_array();
-    WIRE_EACH (task_item, task, tasks) {
-        const char *node = WIRE_OR(task, node, "");
-        const gint64 count = wire_get_integer(counts, node, 0);
-        wire_set_integer(counts, node, count + 1);
-        if (count < limit)
+    WIRE_EACH (task_item, task, tasks)
+        if (count_up(counts, WIRE_OR(task, node, "")) <= limit)
             (void)json_array_append(kept, task.json);
-    }
     return kept;
 }
 
-/* A parent is older than its children, so a short list would have them without it. */
+/* A parent is older than its children, so a short list would have them without it. Children do
+ * not count towards the limit. */
 static json_t *list_parents(const CommandContext *cmd)
 {
     const TaskListParams params = task_list_params(cmd->params);
     const gint64 limit = WIRE_OR(params, limit, LIST_SHORT);
     g_autoptr(json_t) longer = json_copy(cmd->params);
-    wire_set_integer(longer, "limit", MAX(limit, LIST_SHORT));
-
     CommandContext query = *cmd;
     query.params = longer;
-    g_autoptr(json_t) tasks = command_query_all_nodes(&query);
-    g_autoptr(json_t) parents = drop_children(tasks);
-    return keep_newest(parents, limit);
+
+    for (gint64 asked = MAX(limit, LIST_SHORT);; asked = MIN(asked * GROWTH, LIST_LONG)) {
+        wire_set_integer(longer, "limit", asked);
+        g_autoptr(json_t) tasks = command_query_all_nodes(&query);
+
+        /* A node that has failed would be waited for, and reported, once more. */
+        const gboolean may_ask_again = asked < LIST_LONG && *cmd->status == 0;
+        if (may_ask_again && lacks_parents(tasks, asked, limit))
+            continue;
+
+        g_autoptr(json_t) parents = drop_children(tasks);
+        return keep_newest(parents, limit);
+    }
 }
 
 gboolean command_task_list(const CommandContext *cmd, GError **error)
