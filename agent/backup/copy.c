@@ -12,6 +12,7 @@
 #include "agent/store/sites.h"
 #include "agent/task/agent_call.h"
 #include "agent/task/start.h"
+#include "backend/backup/datastore/datastore.h"
 #include "backend/base/error.h"
 #include "backend/base/size.h"
 #include "backend/site/record.h"
@@ -445,6 +446,11 @@ static gboolean run_backup_copy_task(const TaskRequest *request, const Job *job,
         return FALSE;
     if (!find_jobs_writing_to_target(&run, request, error))
         return FALSE;
+
+    /* A copy cannot change its chunks, and a job must go on. backup-chunks tells of them. */
+    const gboolean is_job = run.is_scheduled || run.params.site;
+    if (is_job && datastore_is_used_by_server(run.copy.to))
+        run.copy.to->chunk_size = 0;
 
     run.exemptions = (BackupPruneExemptions){.jobs = wire_strings_from_json(run.spared),
                                              .copies = TRUE,

@@ -81,6 +81,34 @@ static guint parse_chunk_size(const char *text)
     return g_str_equal(text, "1M") ? CHUNK_SIZE_SMALL : CHUNK_SIZE;
 }
 
+static const char *find_job_name(const TaskRequest *request)
+{
+    const BackupRunParams params = backup_run_params(request->params);
+    return WIRE_OR(params, job, backup_task_schedule_name(request));
+}
+
+/* A job goes on with the store's size, since the server may have come after the job. */
+static gboolean check_chunk_size(const TaskRequest *request, const BackupStore *store,
+                                 const Job *job, GError **error)
+{
+    const guint asked = parse_chunk_size(backup_run_params(request->params).chunk_size);
+    if (!asked || !store->chunk_size || asked == store->chunk_size)
+        return TRUE;
+    if (guest_driver_for_guest_id(request->object)->volume_format == STORAGE_TREE)
+        return TRUE;
+
+    if (!find_job_name(request))
+        return wire_fail_field(error, WIRE_ERROR_PARAMS, "chunk_size",
+                               "a Proxmox Backup Server uses %s, and cannot read chunks of 1 "
+                               "MiB, nor collect garbage beside them: back the VM up with "
+                               "--chunk-size 4M",
+                               store->label);
+
+    job_log(job, "a Proxmox Backup Server uses %s, so the disks get chunks of 4 MiB",
+            store->label);
+    return TRUE;
+}
+
 /* Periodically makes a backup read all of the guest's data, so that incremental backups do not
  * inherit an error forever. */
 static void decide_full_or_incremental(const BackupRunParams *params, gint64 last,
@@ -256,8 +284,9 @@ static gboolean back_up_to_store(const TaskRequest *request, BackupStore *store,
     if (!scratch)
         return FALSE;
 
-    const guint chunk_size =
-        disk_choose_chunk_size(parse_chunk_size(params.chunk_size), last.chunk_size, 0);
+    const guint asked =
+        store->chunk_size ? store->chunk_size : parse_chunk_size(params.chunk_size);
+    const guint chunk_size = disk_choose_chunk_size(asked, last.chunk_size, 0);
     GuestBackup backup = {
         .writer = writer,
         .packer = packer,
@@ -288,7 +317,7 @@ static gboolean back_up_to_store(const TaskRequest *request, BackupStore *store,
                  .by_tenant = extras.quota != NULL,
                  .cluster = backup_claims(request->params).cluster,
                  .node = config.node,
-                 .job = WIRE_OR(params, job, backup_task_schedule_name(request)),
+                 .job = find_job_name(request),
                  .chunk_size = chunk_size}};
 
     decide_full_or_incremental(&params, last.full, &backup);
@@ -338,6 +367,9 @@ static gboolean back_up_with_hook(const TaskRequest *request, BackupStore *store
     const BackupRunParams params = backup_run_params(request->params);
     g_autoptr(json_t) journal = json_object();
     BackupHook hook = {request, job, store->label};
+    if (!check_chunk_size(request, store, job, error))
+        return FALSE;
+
     if (params.hook && *params.hook && !job_save_journal(job, journal, error))
         return FALSE;
     if (!backup_hook_run(&hook, "backup-start", error))

@@ -23,7 +23,8 @@
 /* Likewise, problems that each node finds in its own listing of a storage's backups. Those are
  * up to an hour apart, and minutes while the storage has a problem. */
 #define CLAIMS_SURVEYED                                                                        \
-    "backup-damaged/ backup-expiring/ backup-tampered/ backup-unaudited/ backup-unread/"
+    "backup-chunks/ backup-damaged/ backup-expiring/ backup-tampered/ backup-unaudited/ "      \
+    "backup-unread/"
 
 typedef enum { CLAIM_NONE, CLAIM_OURS, CLAIM_THEIRS } ClaimState;
 

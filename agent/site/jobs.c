@@ -104,13 +104,19 @@ static gboolean write_job(const SiteJob *job, StoreTransaction *transaction, GEr
     return TRUE;
 }
 
-/* Small chunks make frequent backups smaller, but a backup server has only one size. */
-static const char *choose_chunk_size(const Agent *agent, const char *storage)
+/* Small chunks make frequent backups smaller, but a backup server has only one size. A backup
+ * sees for itself whether one uses its directory, but not whether one uses that of its copy. */
+static const char *choose_chunk_size(const Agent *agent, const SitePairing *pairing)
 {
     g_autoptr(json_t) catalog = storage_catalog_read_for_cluster(agent);
-    return g_strcmp0(storage_document(json_object_get(catalog, storage)).kind, "pbs") == 0
-               ? NULL
-               : "1M";
+    const char *kind = storage_document(json_object_get(catalog, pairing->storage)).kind;
+    if (g_strcmp0(kind, "pbs") == 0)
+        return NULL;
+    if (!pairing->copy_to)
+        return "1M";
+
+    kind = storage_document(json_object_get(catalog, pairing->copy_to)).kind;
+    return g_strcmp0(kind, "s3") == 0 ? "1M" : NULL;
 }
 
 gboolean site_jobs_write(const Request *request, const char *site, const json_t *json,
@@ -134,9 +140,7 @@ gboolean site_jobs_write(const Request *request, const char *site, const json_t 
 
     /* A freeze every few minutes would hurt more than it helps. */
     initial.no_freeze = true;
-    initial.chunk_size = choose_chunk_size(request->agent, pairing.storage);
-    if (pairing.copy_to && !choose_chunk_size(request->agent, pairing.copy_to))
-        initial.chunk_size = NULL;
+    initial.chunk_size = choose_chunk_size(request->agent, &pairing);
 
     g_autoptr(json_t) settings = backup_all_params_json(&initial);
     g_autoptr(json_t) saving = backup_all_params_json(

@@ -273,6 +273,9 @@ KIND(BACKUP_TAMPERED, "backup-tampered", "backup-tampered/*", "backups altered o
 KIND(BACKUP_EXPIRING, "backup-expiring", "backup-expiring/*", "bucket rule expires backups",
      "remove the rule", .scope = PROBLEM_OF_STORAGE,
      .call = CALL("backup.verify", "storage", "{object}", "quick", "yes"), .was_alarm = TRUE)
+KIND(BACKUP_CHUNKS, "backup-chunks", "backup-chunks/*", "a server cannot read backups",
+     "replace those backups", .scope = PROBLEM_OF_STORAGE,
+     .command = "gantry backup ls --storage {object}", .call = CALL("backup.list"))
 KIND(BACKUP_UNAUDITED, "backup-unaudited", "backup-unaudited/*", "audit keeps failing",
      "run it by hand", .scope = PROBLEM_OF_STORAGE,
      .command = "gantry backup verify --quick --storage {object} --node {node}",

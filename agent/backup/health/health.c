@@ -137,6 +137,21 @@ static void add_storage_problem(const Checkup *checkup, ProblemType type, const 
     add_problem(checkup, key, storage, text, NULL);
 }
 
+static void check_chunks(const Checkup *checkup, const char *storage, const json_t *survey)
+{
+    const gint64 count = backup_survey(survey).small_chunks;
+    if (count == 0)
+        return;
+
+    g_autofree char *text = g_strdup_printf(
+        "a Proxmox Backup Server uses the directory of storage %s, where %" G_GINT64_FORMAT
+        " of the VMs' backups have chunks of 1 MiB. It cannot read them, and collects no "
+        "garbage until they are pruned or deleted. If a job copies them there, give the job "
+        "that makes them --chunk-size 4M",
+        storage, count);
+    add_storage_problem(checkup, PROBLEM_BACKUP_CHUNKS, storage, text);
+}
+
 static void check_audit(const Checkup *checkup, const char *storage, const json_t *catalog)
 {
     g_autoptr(json_t) record = backup_audits_read(checkup->agent, catalog, storage);
@@ -300,6 +315,7 @@ json_t *backup_health_find_problems(const Agent *agent, const json_t *surveys,
     JSON_MEMBERS (storage, survey, surveys) {
         check_storage(&checkup, storage, survey);
         check_writers(&checkup, storage, survey);
+        check_chunks(&checkup, storage, survey);
     }
 
     g_autoptr(json_t) catalog = storage_catalog_read_for_this_node(agent);
@@ -309,6 +325,7 @@ json_t *backup_health_find_problems(const Agent *agent, const json_t *surveys,
     keep_problems_of_unread_storages(&checkup, catalog, PROBLEM_BACKUP_EXPIRING);
     keep_problems_of_unread_storages(&checkup, catalog, PROBLEM_BACKUP_DAMAGED);
     keep_problems_of_unread_storages(&checkup, catalog, PROBLEM_BACKUP_WRITERS);
+    keep_problems_of_unread_storages(&checkup, catalog, PROBLEM_BACKUP_CHUNKS);
 
     g_autoptr(json_t) jobs = schedule_table_to_json(agent->schedules, JOB_METHOD);
     WIRE_EACH (backup_job_item, job, jobs)

@@ -17,7 +17,8 @@ WIRE_STRUCT(NewestBackup, newest_backup, NEWEST_BACKUP)
  * cpu: the processor time of the listing, in microseconds.
  * backups: how many there are of any cluster, without vzdump archives. marked, rewritten: of
  * those, as in AuditStats. lost, archived: the marked ones of this cluster, by their cause.
- * hazard: from storage_s3_find_hazard(). */
+ * hazard: from storage_s3_find_hazard(). small_chunks: the backups of VMs that have them, in a
+ * directory that a Proxmox Backup Server uses. */
 #define BACKUP_SURVEY(X)                                                                       \
     X(INTEGER, time)                                                                           \
     X(JSON, newest)                                                                            \
@@ -28,6 +29,7 @@ WIRE_STRUCT(NewestBackup, newest_backup, NEWEST_BACKUP)
     X(JSON, origins)                                                                           \
     X(INTEGER, cpu)                                                                            \
     X(INTEGER, backups)                                                                        \
+    X(INTEGER, small_chunks)                                                                   \
     X(INTEGER, marked)                                                                         \
     X(INTEGER, rewritten) X(INTEGER, lost) X(INTEGER, archived) X(STRING, hazard)
 WIRE_STRUCT(BackupSurvey, backup_survey, BACKUP_SURVEY)
@@ -43,6 +45,7 @@ WIRE_STRUCT(BackupProblem, backup_problem, BACKUP_PROBLEM)
  *                             or an audit has found that of any backup there
  *    backup-tampered/STORAGE  an audit has found objects overwritten or hidden
  *    backup-expiring/STORAGE  a rule of the bucket will delete or archive backups
+ *    backup-chunks/STORAGE    backups stop the garbage collection of a Proxmox Backup Server
  *    backup-unaudited/STORAGE several audits in a row did not finish
  *    backup-writers/STORAGE   another cluster writes to a guest's group there
  *    backup-stale/JOB         a guest has no backup from the job's last run or later

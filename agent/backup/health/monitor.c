@@ -64,8 +64,9 @@ static void add_alarm(AlarmList *list, const char *key, BackupProblem found)
 {
     g_autofree char *subject = NULL;
     const ProblemType type = problem_parse_key(key, &subject);
-    const gboolean is_warning =
-        type == PROBLEM_BACKUP_WRITERS || type == PROBLEM_BACKUP_UNAUDITED;
+    const gboolean is_warning = type == PROBLEM_BACKUP_WRITERS ||
+                                type == PROBLEM_BACKUP_CHUNKS ||
+                                type == PROBLEM_BACKUP_UNAUDITED;
     const Problem problem = {.type = type,
                              .subject = subject,
                              .severity = is_warning ? EVENT_WARNING : EVENT_ERROR,
@@ -118,6 +119,7 @@ static void recall_problems(BackupMonitor *monitor)
     g_autoptr(json_t) reported = notifier_list_reported(monitor->agent->notifier);
     JSON_MEMBERS (key, entry, reported) {
         if (!g_str_has_prefix(key, "backup-damaged/") &&
+            !g_str_has_prefix(key, "backup-chunks/") &&
             !g_str_has_prefix(key, "backup-expiring/") &&
             !g_str_has_prefix(key, "backup-tampered/") &&
             !g_str_has_prefix(key, "backup-unaudited/") &&

@@ -5,6 +5,7 @@
 #include "agent/backup/health/health.h"
 #include "agent/backup/storage.h"
 #include "backend/backup/check/verdict.h"
+#include "backend/backup/datastore/datastore.h"
 #include "backend/storage/drivers/s3.h"
 
 #include <time.h>
@@ -83,13 +84,25 @@ static json_t *describe_backup(const Backup *backup, gconstpointer order)
 /* The counts of a BackupSurvey, which include the backups of deleted guests. They are atomic.
  */
 typedef struct {
-    gint backups, marked, rewritten, lost, archived;
+    gint backups, marked, rewritten, lost, archived, small_chunks;
 } Counts;
 
 typedef struct {
     const SurveyOrder *order;
     Counts *counts;
 } Census;
+
+/* A container's manifest has a chunk size too, which applies to nothing. */
+static gboolean has_small_chunks(const Backup *backup)
+{
+    if (backup_info_from_manifest(backup->manifest).chunk_size != CHUNK_SIZE_SMALL)
+        return FALSE;
+
+    JSON_EACH (file, json_object_get(backup->manifest, "files"))
+        if (g_str_has_suffix(wire_get_string(file, "filename", ""), ".fidx"))
+            return TRUE;
+    return FALSE;
+}
 
 static json_t *count_and_describe_backup(const Backup *backup, gconstpointer user)
 {
@@ -99,6 +112,8 @@ static json_t *count_and_describe_backup(const Backup *backup, gconstpointer use
         g_atomic_int_inc(&counts->backups);
     if (backup->is_rewritten)
         g_atomic_int_inc(&counts->rewritten);
+    if (has_small_chunks(backup))
+        g_atomic_int_inc(&counts->small_chunks);
 
     const BackupMark mark = backup_mark_from_manifest(backup->manifest);
     if (backup_mark_is_from_audit(mark)) {
@@ -250,6 +265,14 @@ static char *find_hazard(const SurveyOrder *order)
     return wire_error_code(failure) == WIRE_ERROR_NOT_ALLOWED ? NULL : g_strdup(order->hazard);
 }
 
+static gboolean is_used_by_server(const SurveyOrder *order)
+{
+    g_autoptr(BackupStore) store = NULL;
+    if (!backup_storage_open_if_exists(order->catalog, order->storage, FALSE, &store, NULL))
+        return FALSE;
+    return store && datastore_is_used_by_server(store);
+}
+
 gpointer backup_survey_storage(gpointer data, GError **error)
 {
     const SurveyOrder order = survey_order(data);
@@ -290,6 +313,9 @@ gpointer backup_survey_storage(gpointer data, GError **error)
             json_object_set_new(newest, backup.guest, newest_backup_json(&backup));
     }
 
+    if (counts.small_chunks > 0 && !is_used_by_server(&order))
+        counts.small_chunks = 0;
+
     g_autoptr(json_t) other_writers = find_other_writers(&order, rows, began);
     g_autofree char *hazard = find_hazard(&order);
     return backup_survey_json(&(BackupSurvey){.time = began,
@@ -305,5 +331,6 @@ gpointer backup_survey_storage(gpointer data, GError **error)
                                               .lost = counts.lost,
                                               .archived = counts.archived,
                                               .hazard = hazard,
+                                              .small_chunks = counts.small_chunks,
                                               .cpu = thread_cpu_microseconds() - cpu_before});
 }

@@ -477,28 +477,10 @@ static gboolean check_chunks_remain(const Session *session, GError **error)
     return TRUE;
 }
 
-/* Only Proxmox Backup Server writes .gc-status, after each of its garbage collections. */
-static void warn_if_server_refuses(const Session *session, const char *file,
-                                   const BackupIndex *index)
-{
-    const Datastore *store = store_as_datastore(session->base.store);
-    if (!datastore_server_refuses_index(index))
-        return;
-    if (faccessat(store->directory, ".gc-status", F_OK, AT_SYMLINK_NOFOLLOW) != 0)
-        return;
-
-    job_warn(session->job,
-             "%s is in chunks of 1 MiB, and a Proxmox Backup Server uses %s. It cannot read "
-             "them, nor collect garbage beside them: back the VM up with --chunk-size 4M, and "
-             "delete this backup",
-             file, store->base.label);
-}
-
 static gboolean datastore_put_index(BackupSession *session, const char *file,
                                     const BackupIndex *index, GError **error)
 {
     remember_chunks((Session *)session, index);
-    warn_if_server_refuses((Session *)session, file, index);
 
     g_autoptr(GBytes) content = backup_index_serialize(index);
     return datastore_put_blob(session, file, content, FALSE, error);

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 enum { LOCK_POLL_US = 200000, RESERVE_PART = 50 };
+enum { SERVER_UID = 34 }; /* Debian's user `backup` */
 static const guint64 RESERVE_MAX = 2ull << 30;
 
 /* Files have little latency to hide, and each chunk in flight takes several times its size. */
@@ -83,6 +84,9 @@ BackupStore *datastore_open(const char *path, gboolean create, GError **error)
         return wire_fail_errno_null(error, WIRE_ERROR_STORAGE,
                                     "cannot prepare the backup directory %s", path);
 
+    if (datastore_is_used_by_server(base))
+        base->chunk_size = CHUNK_SIZE;
+
     store->chunks = file_tree_open_directory(directory, ".chunks");
     if (store->chunks >= 0)
         return g_steal_pointer(&base);
@@ -95,6 +99,19 @@ gboolean datastore_exists(const char *path)
 {
     g_autofree char *chunks = g_build_filename(path, ".chunks", NULL);
     return g_file_test(chunks, G_FILE_TEST_IS_DIR);
+}
+
+/* The server writes .gc-status only after a garbage collection, but must own the directory from
+ * the start. Over a network the owner may look different. */
+gboolean datastore_is_used_by_server(const BackupStore *base)
+{
+    if (base->ops != &datastore_operations)
+        return FALSE;
+
+    const Datastore *store = store_as_datastore(base);
+    if (store->user == SERVER_UID)
+        return TRUE;
+    return faccessat(store->directory, ".gc-status", F_OK, AT_SYMLINK_NOFOLLOW) == 0;
 }
 
 WireErrorCode datastore_error_code(int reason)

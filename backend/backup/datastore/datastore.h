@@ -21,3 +21,7 @@
  * WIRE_ERROR_STORAGE. */
 BackupStore *datastore_open(const char *path, gboolean create, GError **error);
 gboolean datastore_exists(const char *path);
+/* Whether the store is a directory that a Proxmox Backup Server uses too. Such a store is
+ * opened with the chunk_size CHUNK_SIZE: the server reads no other from its release 4.2.8 on,
+ * and one index with another aborts its garbage collection. */
+gboolean datastore_is_used_by_server(const BackupStore *store);

@@ -38,7 +38,7 @@ typedef struct {
     guint refused; /* indexes that Proxmox Backup Server refuses */
 } GcState;
 
-gboolean datastore_server_refuses_index(const BackupIndex *index)
+static gboolean server_refuses_index(const BackupIndex *index)
 {
     return index->fixed && index->chunk_size != CHUNK_SIZE;
 }
@@ -67,7 +67,7 @@ static gboolean mark_chunks_of_index(GcState *gc, int directory, const char *nam
     if (!index)
         return FALSE;
 
-    gc->refused += datastore_server_refuses_index(index);
+    gc->refused += server_refuses_index(index);
     for (guint i = 0; i < index->count; i++) {
         guint32 bit = bit_index_for_digest(gc, backup_index_digest_at(index, i));
         gc->bits[bit / 8] |= (guint8)(1u << bit % 8);

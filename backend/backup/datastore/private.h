@@ -81,9 +81,6 @@ gboolean datastore_verify(BackupStore *store, const char *node, const Job *job,
 gboolean datastore_record_damage(BackupStore *store, const char *name, GHashTable *suspects,
                                  const Job *job, GError **error);
 gboolean datastore_needs_gc(BackupStore *store, gboolean urgent);
-/* Whether Proxmox Backup Server refuses the index, as it does from its release 4.2.8 on. One
- * such index also aborts its garbage collection of the whole datastore. */
-gboolean datastore_server_refuses_index(const BackupIndex *index);
 /* Records that a failed write may have left chunks. */
 void datastore_request_gc(const Datastore *store);
 /* Whether a damaged copy of the chunk was set aside. path is relative to .chunks. */

@@ -159,14 +159,7 @@ def small_chunks_and_the_server(lab, rpc):
 
     usual = save("a first backup with the defaults")
     same("has the server's chunk size", 4 << 20, chunk_size(lab, usual["backup"]))
-    unshared = save("one in small chunks", chunk_size="1M")
-    lab.run("touch", f"{STORE}/.gc-status")
-    shared = save("another, after a server has collected garbage there")
-    same("keeps them", 1 << 20, chunk_size(lab, shared["backup"]))
-    large = save("one in large chunks", chunk_size="4M")
-    same("only small chunks in a server's datastore get a warning", [False, True, False],
-         ["--chunk-size 4M" in str(saved.get("warnings")) for saved in (unshared, shared, large)])
-    lab.run("rm", f"{STORE}/.gc-status")
+    save("one in small chunks", chunk_size="1M")
     same("a clean-up does not mind them", None, done("a clean-up", rpc, "backup.clean")["result"].get("shortfalls"))
     holds("but one for the server does", "--chunk-size 4M", rpc.task("backup.clean", complete=True)["result"].get("shortfalls"))
 

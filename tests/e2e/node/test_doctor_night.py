@@ -5,8 +5,8 @@
 or a webhook has one message that names the object. The remedy works, the problem clears, and one message says so.
 
 night.py explains the columns, and night.sh the scripts' words. No fault in a running cluster raises these kinds, so
-they have no row: exposed-key and bad-update follow a failed command, and replica-plain and plain-http what an
-earlier release has left or the user has accepted. oom-node needs a node without memory, and a kill for oom-inner
+they have no row: exposed-key and bad-update follow a failed command, and replica-plain, plain-http and backup-chunks
+what an earlier release has left or the user has chosen. oom-node needs a node without memory, and a kill for oom-inner
 stays a problem for an hour. unpatched takes a week."""
 import lib
 import night
