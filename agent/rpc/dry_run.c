@@ -93,6 +93,11 @@ void dry_run_predict_documents(const Request *request, DryRunPredicted done, gpo
     request_dispatch(copy);
 }
 
+gboolean dry_run_is_prediction(const Request *request)
+{
+    return request->done == on_forecast_answered;
+}
+
 static void collect_documents(const StoreTransaction *transaction, json_t *documents)
 {
     ARRAY_EACH (const StoreOperation, operation, transaction->operations) {
@@ -153,7 +158,7 @@ void dry_run_commit_or_drop(Request *request, DocumentBuild build, StoreDone don
         document_commit_change(store, build, done, user);
         return;
     }
-    if (request->done == on_forecast_answered) {
+    if (dry_run_is_prediction(request)) {
         predict(request, build, done, user);
         return;
     }

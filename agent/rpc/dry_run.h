@@ -39,3 +39,5 @@ typedef void (*DryRunPredicted)(json_t *documents, const GError *error, gpointer
 /* Runs the handler on a copy of an authorized dry run, to learn what it would commit. It needs
  * no majority. done may be called before this returns. */
 void dry_run_predict_documents(const Request *request, DryRunPredicted done, gpointer user);
+/* Whether the request is such a copy, of whose reply nobody reads more than the error. */
+gboolean dry_run_is_prediction(const Request *request);

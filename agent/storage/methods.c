@@ -22,7 +22,9 @@
 #include "backend/base/error_reason.h"
 #include "backend/storage/document.h"
 #include "backend/storage/driver.h"
+#include "backend/wire/action/plan.h"
 #include "backend/wire/message.h"
+#include "backend/wire/params/results.h"
 #include "backend/wire/params/storage.h"
 #include "backend/wire/remedy.h"
 
@@ -451,11 +453,61 @@ static void serve_get_storage_settings(Request *request)
     request_finish(request, storage_settings_without_secrets(document), error);
 }
 
-void storage_serve_remove(Request *request)
+static void remove_storage(Request *request)
 {
-    request->object = g_strdup(requested_storage(request));
     dry_run_commit_or_reply(request, build_storage_removal_transaction,
                             request_answer_on_store_commit);
+}
+
+static void plan_removal_without_volumes(Request *request, const char *cause)
+{
+    dry_run_note_unchecked(request, "the volumes that stay: %s", cause);
+    remove_storage(request);
+}
+
+static void on_staying_volumes_listed(const json_t *result, const GError *error, gpointer user)
+{
+    enum { NAMED_MAX = 20 };
+    Request *request = user;
+    if (error) {
+        plan_removal_without_volumes(request, error->message);
+        return;
+    }
+
+    const char *storage = requested_storage(request), *node = request->agent->node;
+    const json_t *volumes = storage_show_result(result).volumes;
+    const size_t count = json_array_size(volumes);
+    for (size_t i = 0; i < MIN(count, NAMED_MAX); i++)
+        plan_append(request->notes, "remarks",
+                    json_sprintf("Stays: %s:%s", storage,
+                                 volume_item(json_array_get(volumes, i)).name));
+
+    plan_append(request->notes, "remarks",
+                json_sprintf("Volumes that stay on %s: %zu. 'gantry volume ls %s' lists those "
+                             "of all nodes",
+                             node, count, storage));
+    remove_storage(request);
+}
+
+void storage_serve_remove(Request *request)
+{
+    const char *storage = requested_storage(request);
+    request->object = g_strdup(storage);
+    if (!request->caller->is_dry_run || dry_run_is_prediction(request)) {
+        remove_storage(request);
+        return;
+    }
+
+    const char *problem = storage_table_get_access_problem(request->agent->storages, storage);
+    if (problem) {
+        plan_removal_without_volumes(request, problem);
+        return;
+    }
+
+    request_dispatch_as_agent(
+        request->agent, request->user, "storage.show",
+        storage_show_params_json(&(StorageShowParams){.storage = storage}),
+        on_staying_volumes_listed, request);
 }
 
 const HandlerRow handlers_storage[] = {

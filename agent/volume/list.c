@@ -55,6 +55,10 @@ static void add_volumes(json_t *all, const json_t *listing, const StorageDriver 
         /* An installation image does not count as unused. */
         if (volume_name_owner_vmid(volume.name, NULL) || template_cache_is_name(volume.name))
             wire_set_string(volume.json, "where", where);
+        if (template_cache_is_name(volume.name))
+            wire_set_string(volume.json, "purpose",
+                            "a template's cache, from which new containers are cloned. It goes "
+                            "by itself after a week without use. Deleting it harms no guest");
         json_array_append(all, volume.json);
     }
 }

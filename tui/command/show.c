@@ -355,13 +355,30 @@ static gboolean connect_to_nodes_with_rows(const CommandContext *cmd, GError **e
     return command_connect_to_owners(cmd, words, error);
 }
 
+/* A directory without a limit has no size, and it is measured late or, on Ceph, never. Only a
+ * file is known to take nothing. */
+static void blank_unknown_volume_sizes(json_t *rows)
+{
+    WIRE_EACH (volume_item, volume, rows) {
+        if (!volume.given.allocation)
+            continue;
+
+        if (volume.size == 0 && g_str_equal(volume.format, "tree"))
+            json_object_set_new(volume.json, "size", json_null());
+        if (volume.allocation == 0 && wire_get_integer(volume.json, "file_size", 0) == 0)
+            json_object_set_new(volume.json, "allocation", json_null());
+    }
+}
+
 gboolean command_list_from_all_members(const CommandContext *cmd, GError **error)
 {
     if (!connect_to_nodes_with_rows(cmd, error))
         return FALSE;
     g_autoptr(json_t) rows = command_query_all_nodes(cmd);
-    if (command_is_human_output(cmd))
+    if (command_is_human_output(cmd)) {
         mark_backups_of_other_guests(rows);
+        blank_unknown_volume_sizes(rows);
+    }
 
     gboolean is_told = *cmd->status != 0 || command_is_human_output(cmd);
     return (json_array_size(rows) == 0 && is_told) || command_print_result(cmd, rows);
@@ -424,6 +441,8 @@ gboolean command_show_listed_item(const CommandContext *cmd, GError **error)
     if (!command_is_human_output(cmd))
         return command_print_result(cmd, json_array_size(rows) == 1 ? json_array_get(rows, 0)
                                                                     : rows);
+
+    blank_unknown_volume_sizes(rows);
     return print_each_json_object(cmd, rows);
 }
 
