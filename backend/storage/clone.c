@@ -121,13 +121,29 @@ static gboolean create_from_new_snapshot(const Creation *work, GError **error)
     return copy_snapshot_via_stream(work, error);
 }
 
+/* ZFS refuses a size limit that the clone exceeds already. */
+static gboolean clone_cache_snapshot(const Creation *work, GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    if (create_linked_clone(work, &failure))
+        return TRUE;
+    if (wire_error_code(failure) != WIRE_ERROR_LIMIT)
+        return wire_pass(error, &failure);
+
+    (void)work->driver->remove_partial(work->storage, work->spec.name, NULL);
+    g_autofree char *size = size_format(work->spec.size);
+    return wire_fail_field(
+        error, WIRE_ERROR_FAILED, "disk",
+        "the template does not fit into a root disk of %s: make the disk larger", size);
+}
+
 /* All clones of a cache have one snapshot: the kernel maps no rbd image whose parent has more
  * than 510. The first clone takes it, unless another is quicker. */
 static gboolean clone_template_cache(Creation work, GError **error)
 {
     work.origin.snapshot = TEMPLATE_CACHE_SNAPSHOT;
     g_autoptr(GError) failure = NULL;
-    if (create_linked_clone(&work, &failure))
+    if (clone_cache_snapshot(&work, &failure))
         return TRUE;
     if (wire_error_code(failure) != WIRE_ERROR_NOT_FOUND)
         return wire_pass(error, &failure);
@@ -136,7 +152,7 @@ static gboolean clone_template_cache(Creation work, GError **error)
     (void)work.driver->snapshot(work.origin.volume, work.origin.snapshot, work.job, &failure);
     if (failure && wire_error_code(failure) != WIRE_ERROR_STATE)
         return wire_pass(error, &failure);
-    return create_linked_clone(&work, error);
+    return clone_cache_snapshot(&work, error);
 }
 
 /* Copies between volumes of one driver that has begin_linked_clone(). Linked and full copies

@@ -1,6 +1,7 @@
 #include "backend/storage/template_cache.h"
 
 #include "backend/base/error.h"
+#include "backend/base/error_reason.h"
 #include "backend/base/io.h"
 #include "backend/base/lock.h"
 #include "backend/base/wait.h"
@@ -49,21 +50,32 @@ static char *build_label(const char *template)
     return g_strcanon(label, G_CSET_a_2_z G_CSET_DIGITS, '-');
 }
 
-/* An ext4 can grow but not shrink, and one that has grown a lot has too small a journal. So a
- * template has up to four caches. Returns 0 for a volume that is smaller than all of them. */
-static guint64 choose_filesystem_size(const VolumeSpec *spec)
+static guint64 get_volume_size(const VolumeSpec *spec)
 {
-    const guint64 wanted = ext4_layer_choose_volume_size(spec->size, 0);
-    for (guint64 size = 8 * GIB; size >= GIB; size /= 2)
-        if (size <= wanted)
-            return size;
-    return 0;
+    return ext4_layer_choose_volume_size(spec->size, 0);
+}
+
+/* An ext4 can grow but not shrink, and one that has grown a lot has too small a journal. So a
+ * template has a cache for each power of two, up to one that has ample room. Returns 0 if the
+ * volume is smaller than all of them, or may hold what its cache would not. */
+static guint64 choose_filesystem_size(const VolumeSpec *spec, guint64 expected)
+{
+    const guint64 wanted = get_volume_size(spec);
+    guint64 size = GIB;
+    if (wanted < size)
+        return 0;
+
+    while (size <= wanted / 2 && size < MAX(8 * GIB, 2 * expected))
+        size *= 2;
+    if (size < wanted && size < ext4_layer_choose_volume_size(1, expected))
+        return 0;
+    return size;
 }
 
 gboolean template_cache_is_possible(const StorageDriver *driver, const StorageConfig *storage,
-                                    const VolumeSpec *spec)
+                                    const VolumeSpec *spec, guint64 expected)
 {
-    if (ext4_layer_uses_raw_volumes(driver) && !choose_filesystem_size(spec))
+    if (ext4_layer_uses_raw_volumes(driver) && !choose_filesystem_size(spec, expected))
         return FALSE;
 
     /* In a shared directory, two nodes would fill the same temporary volume. */
@@ -79,10 +91,11 @@ gboolean template_cache_is_possible(const StorageDriver *driver, const StorageCo
 }
 
 void template_cache_init(TemplateCache *cache, const StorageDriver *driver,
-                         const StorageConfig *storage, const VolumeSpec *spec,
+                         const StorageConfig *storage, const VolumeSpec *spec, guint64 expected,
                          const char *template, const char *identity)
 {
-    const guint64 size = ext4_layer_uses_raw_volumes(driver) ? choose_filesystem_size(spec) : 0;
+    const guint64 size =
+        ext4_layer_uses_raw_volumes(driver) ? choose_filesystem_size(spec, expected) : 0;
     g_autofree char *key =
         g_strdup_printf("%s %u:%u %" G_GUINT64_FORMAT, identity, spec->uid, spec->gid, size);
     g_autofree char *hash = g_compute_checksum_for_string(G_CHECKSUM_SHA256, key, -1);
@@ -93,6 +106,7 @@ void template_cache_init(TemplateCache *cache, const StorageDriver *driver,
                             .reserve = 1};
     *cache =
         (TemplateCache){driver, storage, own, name, driver->new_volume_name(&own), .lock = -1};
+    cache->is_smaller = size && size < get_volume_size(spec);
     if (!size &&
         storage_driver_check_support(driver, STORAGE_TREE, STORAGE_CAN_RESIZE, FALSE, NULL))
         cache->limit = spec->size;
@@ -140,6 +154,28 @@ static gboolean open_volume(TemplateCache *cache, GError **error)
     return ext4_layer_open_raw_volume(handle, error);
 }
 
+/* Returns the file (g_free) which says that the template does not fit into the cache. */
+static char *build_overflow_path(const TemplateCache *cache)
+{
+    g_autofree char *note = build_state_path(NOTES, cache->storage->name, cache->volume);
+    return g_strconcat(note, ".overflow", NULL);
+}
+
+static gboolean fill_or_note_overflow(const TemplateCache *cache, const char *root,
+                                      TemplateCacheFill fill, gconstpointer user,
+                                      GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    if (fill(root, user, &failure))
+        return TRUE;
+
+    if (cache->is_smaller && wire_error_reason(failure) == WIRE_REASON_NO_SPACE) {
+        g_autofree char *path = build_overflow_path(cache);
+        (void)io_write_path(path, "", -1, 0600, NULL);
+    }
+    return wire_pass(error, &failure);
+}
+
 static gboolean fill_and_commit(const TemplateCache *cache, TemplateCacheFill fill,
                                 gconstpointer user, GError **error)
 {
@@ -150,7 +186,7 @@ static gboolean fill_and_commit(const TemplateCache *cache, TemplateCacheFill fi
     /* An image that is too large must not fill the storage under other guests. */
     if (cache->limit && !cache->driver->resize(&part, cache->limit, error))
         return FALSE;
-    if (!fill(part.address.path, user, error))
+    if (!fill_or_note_overflow(cache, part.address.path, fill, user, error))
         return FALSE;
 
     const int problem = storage_flush_path_to_disk(part.address.path);
@@ -163,6 +199,10 @@ static gboolean fill_and_commit(const TemplateCache *cache, TemplateCacheFill fi
 static gboolean make_cache(TemplateCache *cache, TemplateCacheFill fill, gconstpointer user,
                            const Job *job, GError **error)
 {
+    g_autofree char *overflow = build_overflow_path(cache);
+    if (access(overflow, F_OK) == 0)
+        return wire_fail(error, WIRE_ERROR_LIMIT, "it is too large for one");
+
     job_log(job, "unpacking the template into %s:%s, for later containers too",
             cache->storage->name, cache->volume);
 

@@ -13,5 +13,10 @@
 gboolean guest_template_open_cache(GuestVolumes *volumes, const StorageDriver *driver,
                                    const StorageConfig *storage, const VolumeSpec *spec,
                                    const char *template, TemplateCache *cache, GError **error);
+/* Creates the root's volume as a copy of the open cache. If another node has deleted that
+ * meanwhile, the volume is empty, and root->is_from_cache is cleared. */
+gboolean guest_template_copy_cache(const StorageDriver *driver, const StorageConfig *storage,
+                                   const VolumeSpec *spec, const StorageOrigin *cache,
+                                   GuestDiskSpec *root, const Job *job, GError **error);
 /* Removes the unfinished cache of a task that was killed. */
 gboolean guest_template_recover(const json_t *catalog, const json_t *note, GError **error);

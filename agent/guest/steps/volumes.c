@@ -384,9 +384,20 @@ gboolean guest_volumes_check_planned_room(const GuestVolumes *volumes, GError **
     return TRUE;
 }
 
+/* root: NULL unless the volume is a container's root. */
+static gboolean create_volume(const StorageDriver *driver, const StorageConfig *storage,
+                              const VolumeSpec *spec, const StorageOrigin *origin,
+                              GuestDiskSpec *root, const Job *job, GError **error)
+{
+    if (root && root->is_from_cache)
+        return guest_template_copy_cache(driver, storage, spec, origin, root, job, error);
+    return storage_create_volume(driver, storage, spec, origin, job, error);
+}
+
 static gboolean make_volume(GuestVolumes *volumes, const StorageDriver *driver,
                             const StorageConfig *storage, const char *use, VolumeSpec spec,
-                            const StorageOrigin *origin, VolumeLocator *address, GError **error)
+                            const StorageOrigin *origin, GuestDiskSpec *root,
+                            VolumeLocator *address, GError **error)
 {
     GuestKind kind;
     if (volumes->in_folder && g_str_equal(use, "disk"))
@@ -402,7 +413,7 @@ static gboolean make_volume(GuestVolumes *volumes, const StorageDriver *driver,
 
     job_log(volumes->job, "creating %s:%s", storage->name, volume);
     g_autoptr(GError) failure = NULL;
-    if (storage_create_volume(driver, storage, &spec, origin, volumes->job, &failure)) {
+    if (create_volume(driver, storage, &spec, origin, root, volumes->job, &failure)) {
         if (spec.format == STORAGE_TREE)
             guest_volumes_warn_if_size_unenforced(volumes->job, driver, storage, volume,
                                                   spec.size);
@@ -478,7 +489,7 @@ static gboolean admit_and_make_volume(GuestVolumes *volumes, const char *storage
         origin = root->is_from_cache ? &cache.origin : NULL;
     }
 
-    if (make_volume(volumes, driver, &config, use, spec, origin, address, error))
+    if (make_volume(volumes, driver, &config, use, spec, origin, root, address, error))
         return TRUE;
 
     if (counts) /* the caller may try again */

@@ -3,6 +3,7 @@
 
 #include "backend/base/each.h"
 #include "backend/base/error.h"
+#include "backend/base/error_reason.h"
 #include "backend/base/io.h"
 #include "backend/base/program.h"
 #include "backend/base/subprocess.h"
@@ -152,12 +153,24 @@ static gboolean tar_track_progress(Tar *tar, const Job *job, GError **error)
     return TRUE;
 }
 
+/* tar names no cause for a write that has succeeded in part. */
+static gboolean tells_of_full_disk(const char *messages)
+{
+    return g_regex_match_simple("No space left on device|Disk quota exceeded|: Wrote only ",
+                                messages, G_REGEX_RAW, 0);
+}
+
 /* tar only warns of an attribute or an ACL that it could not set. */
 static gboolean tar_wait_and_check(Tar *tar, const Job *job, GError **error)
 {
     g_autofree char *text = NULL;
     int status = subprocess_wait(&tar->child, &text);
     const char *messages = status && !*text ? "tar does not say why" : text;
+    if (status && tells_of_full_disk(messages))
+        return wire_fail_reason(error, WIRE_REASON_NO_SPACE, WIRE_ERROR_FAILED, "disk",
+                                "%s does not fit into the root disk: make the disk larger, or "
+                                "free space in its storage",
+                                tar->path);
     if (status)
         return wire_fail(error, WIRE_ERROR_FAILED, "%s can't be unpacked: %s%s", tar->path,
                          g_regex_match_simple(

@@ -48,6 +48,8 @@ static const StorageToolError known[] = {
     {"being held", WIRE_ERROR_BUSY, "another program holds it: see 'zfs holds'"},
     {"is busy", WIRE_ERROR_BUSY, "a guest or a program uses it"},
     {"has dependent clones", WIRE_ERROR_BUSY, "clones depend on it"},
+    {"less than current used", WIRE_ERROR_LIMIT,
+     "its files need more than that size: make the disk larger"},
     {"out of space", WIRE_ERROR_STORAGE, "the pool is full"},
     {"/dev/zfs", WIRE_ERROR_UNAVAILABLE, "this node's kernel has no ZFS: modprobe zfs"},
     {NULL},

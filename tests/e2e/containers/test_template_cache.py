@@ -7,8 +7,9 @@ import lib
 import tenant_site
 from caching import DATA, MIB, TEMPLATE, Cached
 from killing import kill_rounds
-from lib import becomes, check, done, refused, same
+from lib import becomes, check, done, holds, refused, same
 from making import IMAGES
+from spare_disks import stand_in
 
 GIB = 1 << 30
 
@@ -40,10 +41,16 @@ def in_image_files(lab):
     site.grows("xfs", format="raw")
 
 
-def on_ceph(lab):
-    lab("ceph", "node1")
+def open_ceph(lab):
     site = open_site(lab)
-    site.rpc.call("storage.add", storage="ceph", kind="rbd", pool="rbd")
+    if site.rpc.refusal("storage.settings", storage="ceph"):
+        lab("ceph", "node1")
+        site.rpc.call("storage.add", storage="ceph", kind="rbd", pool="rbd")
+    return site
+
+
+def on_ceph(lab):
+    site = open_ceph(lab)
     site.life("ceph", disk=GIB)
 
     site.create("one", "ceph", disk=GIB)
@@ -52,8 +59,75 @@ def on_ceph(lab):
     snapshots = json.loads(lab.run("rbd", "snap", "ls", "--all", "--format=json", image))
     same("all clones have one snapshot", 1, len(snapshots))
     site.delete("one", "two")
+    site.rpc.task("volume.create", storage="ceph", name="spare", size=GIB)
+    spare = next(row.split() for row in lab.gantry("volume", "ls", "ceph").splitlines() if "ceph:spare" in row)
+    same("a volume that is not measured shows no use", ["GiB", "-"], spare[2:4])
+    site.rpc.task("volume.delete", volume="ceph:spare", confirm="ceph:spare")
     site.delete_caches("ceph")
     same("Ceph's trash is empty", "", lab.run("rbd", "trash", "ls", "--all"))
+
+
+def deleted_by_another_node(lab):
+    """Ceph sees another node's deletion just before the clone, or just after it."""
+    delete = ("cache=$($real ls | grep ^cache-) && $real snap purge $cache >&2 && "
+              "$real rm --rbd-move-parent-to-trash-on-remove=true $cache >&2")
+    site = open_ceph(lab)
+    data = site.renew()
+    for name, script in ("late", f'{delete}; exec $real "$@"'), ("early", f'$real "$@" && {delete}; exit'):
+        site.create(f"{name}-elder", "ceph", disk=GIB)
+        stand_in(lab, "rbd", f'case " $* " in *" clone "*) {script};; esac; exec $real "$@"')
+        site.create(name, "ceph", disk=GIB)
+        stand_in(lab, "rbd", None)
+
+        same("the cache is gone, and each has one volume", ([], 2), (site.caches("ceph"), len(site.volumes("ceph"))))
+        same("with the template's files", (data, data), (site.data(name), site.data(f"{name}-elder")))
+        site.delete(name, f"{name}-elder")
+    same("Ceph's trash is empty", "", lab.run("rbd", "trash", "ls", "--all"))
+
+
+def larger_than_its_cache(lab):
+    """The roots have 1.5 GiB, so their caches would have 1."""
+    def attempts(template):
+        made = [site.create(name, "roomy", template=template, format="raw", disk=1536 * MIB) for name in ("a", "b")]
+        same("both have the large file", [str(GIB)] * 2, [site.inside(name, "/bin/busybox stat -c %s /zeros")
+                                                          for name in ("a", "b")])
+        site.delete("a", "b")
+        return [site.has_unpacked(task) for task in made]
+
+    site = open_site(lab)
+    lab.sh("""set -e; cd /srv/local; truncate -s 6G roomy.img; mkfs.xfs -q roomy.img
+        mount -m -o loop roomy.img /srv/roomy; truncate -s 1G zeros
+        cp $1 plain.tar; tar rf plain.tar ./zeros; zstd -q1 plain.tar -o dense.tar.zst""", TEMPLATE)
+    site.rpc.call("storage.add", storage="roomy", kind="dir", path="/srv/roomy")
+    same("an archive whose size tells it is not tried", [False, False], attempts("/srv/local/plain.tar"))
+    same("any other is tried only once", [True, False], attempts("/srv/local/dense.tar.zst"))
+    lab.sh("cd /srv/local; rm plain.tar dense.tar.zst zeros")
+
+
+def warnings(lab):
+    site = open_site(lab)
+    lab.run("python3", "-c", """if True:
+        import sys, tarfile
+        with tarfile.open(sys.argv[1], "a") as archive:
+            member = tarfile.TarInfo("./tool")
+            member.pax_headers = {"SCHILY.xattr.security.capability": "invalid"}
+            archive.addfile(member)""", TEMPLATE)
+    made = [site.create(name, "fast") for name in ("one", "two")]
+    same("of two containers from one cache", [True, False], [site.has_unpacked(task) for task in made])
+    same("each says once what it lacks", [1, 1], [str(task["result"].get("warnings")).count("unpacking the template")
+                                                  for task in made])
+    site.delete("one", "two")
+    site.delete_caches("fast")
+
+
+def explained(lab):
+    site = open_site(lab)
+    site.create("one", "xfs", format="raw", disk=GIB)
+    site.delete("one")
+    cache = site.caches("xfs")[0]
+    holds("a cache says what it is", "harms no guest", lab.gantry("volume", "show", cache))
+    holds("the plan to remove its storage lists it", f"Stays: {cache}", lab.gantry("storage", "rm", "xfs", "--plan"))
+    site.delete_caches("xfs")
 
 
 def space(lab):
@@ -101,7 +175,7 @@ def at_once(lab):
 
 def owners_and_sizes(lab):
     site = open_site(lab)
-    refused("a template that exceeds the first root", "failed", "", site.rpc, "guest.create",
+    refused("a template that exceeds the first root", "failed", "does not fit", site.rpc, "guest.create",
             **site.params("tiny", "fast", disk=8 * MIB))
     same("leaves no cache", [], site.volumes("fast"))
 
@@ -208,5 +282,6 @@ def kills(lab):
     site.delete_caches("fast")
 
 
-lib.run_cases([on_btrfs, in_directories, in_image_files, on_ceph, space, at_once, owners_and_sizes, tenants,
-               of_applications, expiry, full_storage, kills], prepare=prepare)
+lib.run_cases([on_btrfs, in_directories, in_image_files, on_ceph, deleted_by_another_node, larger_than_its_cache,
+               warnings, explained, space, at_once, owners_and_sizes, tenants, of_applications,
+               expiry, full_storage, kills], prepare=prepare)

@@ -6,14 +6,17 @@
 #include "backend/storage/tree/tree.h"
 #include "backend/wire/message.h"
 
+#include <string.h>
+
 #define FACTS_FILE ".gantry-cache"
 
-/* bytes: what the files take. digest, config: those of an OCI image. */
-#define CACHE_FACTS(X) X(INTEGER, bytes) X(STRING, digest) X(JSON, config)
+/* bytes: what the files take. digest, config: those of an OCI image. warnings: what tar
+ * could not unpack, which each copy lacks. */
+#define CACHE_FACTS(X) X(INTEGER, bytes) X(STRING, digest) X(JSON, config) X(STRINGS, warnings)
 WIRE_STRUCT(CacheFacts, cache_facts, CACHE_FACTS)
 
-/* image may be NULL. */
-static gboolean write_facts(const char *root, const LxcImage *image, GError **error)
+/* Adds the bytes. */
+static gboolean write_facts(const char *root, CacheFacts facts, GError **error)
 {
     guint64 bytes = 0;
     if (!dir_tree_disk_usage(root, &bytes, error))
@@ -27,30 +30,52 @@ static gboolean write_facts(const char *root, const LxcImage *image, GError **er
     if (!lxc_rootfs_remove(rootfs, FACTS_FILE, error))
         return FALSE;
 
-    CacheFacts facts = {.bytes = (gint64)bytes};
-    if (image) {
-        facts.digest = image->digest;
-        facts.config = image->config;
-    }
+    facts.bytes = (gint64)bytes;
     g_autoptr(json_t) json = cache_facts_json(&facts);
     g_autofree char *text = json_dumps(json, JSON_COMPACT);
     return lxc_rootfs_write_file(rootfs, FACTS_FILE, 0600, text, error);
+}
+
+typedef struct {
+    const Job *job;
+    json_t *warnings;
+} Unpacking;
+
+static void keep_warning_or_log(const char *line, gpointer user)
+{
+    const Unpacking *work = user;
+    if (g_str_has_prefix(line, JOB_WARNING))
+        wire_array_add(work->warnings, line + strlen(JOB_WARNING));
+    else
+        job_log(work->job, "%s", line);
+}
+
+static gboolean fill_from_archive(const char *root, const char *template,
+                                  const LxcSubidRange *mapping, const Job *job, GError **error)
+{
+    static const JobEvents events = {.log = keep_warning_or_log};
+    g_autoptr(json_t) warnings = json_array();
+    Unpacking work = {job, warnings};
+    const Job unpacking = {.events = &events, .user = &work, .parent = job};
+    if (!lxc_unpack_template(root, template, mapping, &unpacking, error))
+        return FALSE;
+
+    return write_facts(root, (CacheFacts){.warnings = wire_strings_from_json(warnings)}, error);
 }
 
 gboolean lxc_cache_fill(const char *root, const char *template, uid_t owner, const Job *job,
                         char **digest, GError **error)
 {
     const LxcSubidRange mapping = {.first = owner, .count = LXC_MAPPED_IDS};
-    if (!lxc_image_is_oci(template)) {
-        if (!lxc_unpack_template(root, template, &mapping, job, error))
-            return FALSE;
-        return write_facts(root, NULL, error);
-    }
+    if (!lxc_image_is_oci(template))
+        return fill_from_archive(root, template, &mapping, job, error);
 
     g_autoptr(LxcImage) image = lxc_image_unpack(root, template, &mapping, job, error);
     if (!image)
         return FALSE;
-    if (!write_facts(root, image, error))
+
+    const CacheFacts facts = {.digest = image->digest, .config = image->config};
+    if (!write_facts(root, facts, error))
         return FALSE;
 
     *digest = g_strdup(image->digest);
@@ -93,6 +118,9 @@ gboolean lxc_cache_adopt_copy(const GuestDiskSpec *disk, GuestSpec *spec, gboole
         return FALSE;
     if (!lxc_rootfs_remove(rootfs, FACTS_FILE, error))
         return FALSE;
+
+    STRINGS_EACH (warning, facts.warnings)
+        job_warn(job, "%s", warning);
 
     *is_oci = facts.digest != NULL;
     if (!facts.digest)

@@ -11,6 +11,7 @@
 gboolean lxc_cache_fill(const char *root, const char *template, uid_t owner, const Job *job,
                         char **digest, GError **error);
 /* Does for such a copy what lxc_oci_unpack() does after the unpacking, if the template is an
- * OCI image. *is_oci tells that. Fails if the files exceed the disk's size. */
+ * OCI image. *is_oci tells that. Gives the warnings of the unpacking. Fails if the files exceed
+ * the disk's size. */
 gboolean lxc_cache_adopt_copy(const GuestDiskSpec *disk, GuestSpec *spec, gboolean *is_oci,
                               const Job *job, GError **error);

@@ -3,6 +3,7 @@
 #include "backend/base/directory.h"
 #include "backend/base/each.h"
 #include "backend/base/error.h"
+#include "backend/base/error_reason.h"
 #include "backend/base/io.h"
 #include "backend/base/lock.h"
 #include "backend/base/program.h"
@@ -219,8 +220,8 @@ static gboolean fail_too_small(const char *layout, GError **error)
     g_autofree char *packed = g_format_size_full(bytes, G_FORMAT_SIZE_IEC_UNITS);
     g_autofree char *unpacked =
         g_format_size_full(bytes * USUAL_COMPRESSION, G_FORMAT_SIZE_IEC_UNITS);
-    return wire_fail_field(
-        error, WIRE_ERROR_FAILED, "disk",
+    return wire_fail_reason(
+        error, WIRE_REASON_NO_SPACE, WIRE_ERROR_FAILED, "disk",
         "the image does not fit into the root disk: it has %s compressed, and "
         "may need %s or more. Make the disk larger, or free space in its storage",
         packed, unpacked);
