@@ -6,12 +6,12 @@
 #include "agent/core/inventory.h"
 #include "agent/store/document.h"
 #include "backend/base/each.h"
-#include "backend/base/net_address.h"
 #include "backend/base/text.h"
 #include "backend/net/link.h"
 #include "backend/wire/message.h"
 #include "backend/wire/release/version.h"
 #include "backend/wire/struct.h"
+#include "backend/wire/values/ip/net_address.h"
 #include "config.h"
 
 #include <string.h>

@@ -13,13 +13,13 @@
 #include "agent/task/agent_call.h"
 #include "agent/vnet/documents.h"
 #include "backend/base/error.h"
-#include "backend/base/net_address.h"
 #include "backend/base/text.h"
 #include "backend/firewall/apply.h"
 #include "backend/firewall/sandbox.h"
 #include "backend/vnet/subnet.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/firewall.h"
+#include "backend/wire/values/ip/net_address.h"
 
 #include <net/if.h>
 #include <string.h>

@@ -4,10 +4,10 @@
 #include "agent/cluster/cluster.h"
 #include "agent/cluster/nodes.h"
 #include "backend/base/io.h"
-#include "backend/base/net_address.h"
 #include "backend/firewall/policy.h"
 #include "backend/net/link.h"
 #include "backend/wire/message.h"
+#include "backend/wire/values/ip/net_address.h"
 
 #include <gio/gio.h>
 #include <string.h>

@@ -4,10 +4,10 @@
 #include "agent/cluster/nodes.h"
 #include "agent/core/alarms.h"
 #include "agent/net/paths.h"
-#include "backend/base/net_address.h"
 #include "backend/peer/probe.h"
 #include "backend/wire/message.h"
 #include "backend/wire/struct.h"
+#include "backend/wire/values/ip/net_address.h"
 
 enum { DEADLINE_MS = 120000, FAILURES_FOR_ALARM = 6 };
 

@@ -4,11 +4,11 @@
 #include "agent/store/document.h"
 #include "agent/store/paths.h"
 #include "agent/vnet/leases.h"
-#include "backend/base/net_address.h"
 #include "backend/net/link.h"
 #include "backend/vnet/subnet.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/results.h"
+#include "backend/wire/values/ip/net_address.h"
 
 #include <string.h>
 

@@ -4,10 +4,10 @@
 #include "agent/store/paths.h"
 #include "backend/base/error.h"
 #include "backend/base/error_reason.h"
-#include "backend/base/net_address.h"
 #include "backend/base/text.h"
 #include "backend/vnet/subnet.h"
 #include "backend/wire/message.h"
+#include "backend/wire/values/ip/net_address.h"
 
 #include <string.h>
 

@@ -3,8 +3,8 @@
 #include "agent/rpc/handlers.h"
 #include "agent/store/document.h"
 #include "agent/vnet/manager.h"
-#include "backend/base/net_address.h"
 #include "backend/wire/params/vnet.h"
+#include "backend/wire/values/ip/net_address.h"
 
 /* Returns a new array of the member's distinct values in the rows, for a form's choices. */
 static json_t *distinct_column_values(const json_t *rows, const char *member)

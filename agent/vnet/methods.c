@@ -11,7 +11,6 @@
 #include "agent/vnet/leases.h"
 #include "agent/vnet/manager.h"
 #include "backend/base/error_reason.h"
-#include "backend/base/net_address.h"
 #include "backend/base/text.h"
 #include "backend/guest/refs_bridge.h"
 #include "backend/net/link.h"
@@ -19,6 +18,7 @@
 #include "backend/vnet/subnet.h"
 #include "backend/wire/params/vnet.h"
 #include "backend/wire/params/zone.h"
+#include "backend/wire/values/ip/net_address.h"
 #include "conf/schema.h"
 
 #include <net/if.h>

@@ -1,9 +1,9 @@
 #include "backend/firewall/nft_private.h"
 
 #include "backend/base/error.h"
-#include "backend/base/net_address.h"
 #include "backend/base/text.h"
 #include "backend/wire/message.h"
+#include "backend/wire/values/ip/net_address.h"
 
 #include <arpa/inet.h>
 #include <net/if.h>

@@ -4,7 +4,6 @@
 
 #include "backend/base/error.h"
 #include "backend/base/io.h"
-#include "backend/base/net_address.h"
 #include "backend/base/proc.h"
 #include "backend/base/program.h"
 #include "backend/firewall/nft.h"
@@ -13,6 +12,7 @@
 #include "backend/net/link.h"
 #include "backend/net/private_bridge.h"
 #include "backend/wire/message.h"
+#include "backend/wire/values/ip/net_address.h"
 
 #include <errno.h>
 #include <fcntl.h>

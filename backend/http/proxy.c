@@ -1,7 +1,7 @@
 #include "backend/http/private.h"
 
 #include "backend/base/each.h"
-#include "backend/base/net_address.h"
+#include "backend/wire/values/ip/net_address.h"
 
 #include <errno.h>
 #include <gnutls/x509.h>

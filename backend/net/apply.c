@@ -2,7 +2,6 @@
 
 #include "backend/base/directory.h"
 #include "backend/base/io.h"
-#include "backend/base/net_address.h"
 #include "backend/base/proc.h"
 #include "backend/base/program.h"
 #include "backend/net/dns.h"
@@ -10,6 +9,7 @@
 #include "backend/net/kernel.h"
 #include "backend/net/networkd.h"
 #include "backend/wire/message.h"
+#include "backend/wire/values/ip/net_address.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -2,9 +2,9 @@
 
 #include "backend/base/each.h"
 #include "backend/base/error.h"
-#include "backend/base/net_address.h"
 #include "backend/base/text.h"
 #include "backend/net/files.h"
+#include "backend/wire/values/ip/net_address.h"
 
 #include <string.h>
 

@@ -2,12 +2,12 @@
 
 #include "backend/base/each.h"
 #include "backend/base/error.h"
-#include "backend/base/net_address.h"
 #include "backend/base/program.h"
 #include "backend/base/text.h"
 #include "backend/base/text_file.h"
 #include "backend/net/files.h"
 #include "backend/net/plan_private.h"
+#include "backend/wire/values/ip/net_address.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,11 +1,11 @@
 #include "backend/net/kernel.h"
 
 #include "backend/base/error.h"
-#include "backend/base/net_address.h"
 #include "backend/base/program.h"
 #include "backend/base/text.h"
 #include "backend/base/wait.h"
 #include "backend/wire/message.h"
+#include "backend/wire/values/ip/net_address.h"
 
 #include <string.h>
 

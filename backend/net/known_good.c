@@ -2,7 +2,6 @@
 
 #include "backend/base/error.h"
 #include "backend/base/io.h"
-#include "backend/base/net_address.h"
 #include "backend/net/dns.h"
 #include "backend/net/files.h"
 #include "backend/net/kernel.h"
@@ -10,6 +9,7 @@
 #include "backend/wire/action/diff.h"
 #include "backend/wire/message.h"
 #include "backend/wire/struct.h"
+#include "backend/wire/values/ip/net_address.h"
 
 #include <string.h>
 

@@ -2,13 +2,13 @@
 
 #include "backend/base/error.h"
 #include "backend/base/io.h"
-#include "backend/base/net_address.h"
 #include "backend/base/program.h"
 #include "backend/base/text.h"
 #include "backend/base/wait.h"
 #include "backend/net/files.h"
 #include "backend/net/kernel.h"
 #include "backend/wire/message.h"
+#include "backend/wire/values/ip/net_address.h"
 
 #include <glob.h>
 #include <stdio.h>

@@ -1,7 +1,6 @@
 #include "backend/net/plan_private.h"
 
 #include "backend/base/error.h"
-#include "backend/base/net_address.h"
 #include "backend/base/text.h"
 #include "backend/net/dns.h"
 #include "backend/net/files.h"
@@ -9,6 +8,7 @@
 #include "backend/wire/action/diff.h"
 #include "backend/wire/message.h"
 #include "backend/wire/remedy.h"
+#include "backend/wire/values/ip/net_address.h"
 
 #include <string.h>
 

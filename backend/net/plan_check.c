@@ -2,10 +2,10 @@
 #include "backend/net/plan_private.h"
 
 #include "backend/base/error.h"
-#include "backend/base/net_address.h"
 #include "backend/base/text.h"
 #include "backend/net/kernel.h"
-#include "backend/wire/values/host_address.h"
+#include "backend/wire/values/ip/host_address.h"
+#include "backend/wire/values/ip/net_address.h"
 
 #include <net/if.h>
 #include <string.h>

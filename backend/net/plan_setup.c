@@ -2,13 +2,13 @@
 #include "backend/net/management.h"
 
 #include "backend/base/error.h"
-#include "backend/base/net_address.h"
 #include "backend/base/text.h"
 #include "backend/net/dns.h"
 #include "backend/net/kernel.h"
 #include "backend/net/plan_private.h"
 #include "backend/wire/message.h"
-#include "backend/wire/values/host_address.h"
+#include "backend/wire/values/ip/host_address.h"
+#include "backend/wire/values/ip/net_address.h"
 
 #include <string.h>
 

@@ -3,10 +3,10 @@
 #include "backend/net/apply.h"
 
 #include "backend/base/error.h"
-#include "backend/base/net_address.h"
 #include "backend/base/program.h"
 #include "backend/net/kernel.h"
 #include "backend/wire/message.h"
+#include "backend/wire/values/ip/net_address.h"
 
 #include <string.h>
 

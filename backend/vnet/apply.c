@@ -2,13 +2,13 @@
 
 #include "backend/base/directory.h"
 #include "backend/base/error.h"
-#include "backend/base/net_address.h"
 #include "backend/base/proc.h"
 #include "backend/base/program.h"
 #include "backend/net/ip_json.h"
 #include "backend/net/link.h"
 #include "backend/vnet/subnet.h"
 #include "backend/wire/message.h"
+#include "backend/wire/values/ip/net_address.h"
 
 #include <fcntl.h>
 #include <string.h>

@@ -2,10 +2,10 @@
 
 #include "backend/base/each.h"
 #include "backend/base/error.h"
-#include "backend/base/net_address.h"
 #include "backend/vnet/subnet.h"
 #include "backend/wire/message.h"
 #include "backend/wire/remedy.h"
+#include "backend/wire/values/ip/net_address.h"
 
 #include <string.h>
 

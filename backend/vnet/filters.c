@@ -1,13 +1,13 @@
 #include "backend/vnet/filters.h"
 
 #include "backend/base/each.h"
-#include "backend/base/net_address.h"
 #include "backend/base/program.h"
 #include "backend/base/text.h"
 #include "backend/firewall/sandbox.h"
 #include "backend/vnet/apply_private.h"
 #include "backend/vnet/subnet.h"
 #include "backend/wire/message.h"
+#include "backend/wire/values/ip/net_address.h"
 
 #include <netinet/icmp6.h>
 #include <netinet/in.h>

@@ -10,9 +10,9 @@
 #include "backend/vnet/apply_private.h"
 
 #include "backend/base/error.h"
-#include "backend/base/net_address.h"
 #include "backend/net/files.h"
 #include "backend/wire/message.h"
+#include "backend/wire/values/ip/net_address.h"
 
 #include <arpa/inet.h> /* must precede the kernel's headers, which define the same names */
 

@@ -6,12 +6,12 @@
 #include "backend/vnet/apply_private.h"
 
 #include "backend/base/io.h"
-#include "backend/base/net_address.h"
 #include "backend/base/proc.h"
 #include "backend/base/program.h"
 #include "backend/base/text.h"
 #include "backend/net/files.h"
 #include "backend/wire/message.h"
+#include "backend/wire/values/ip/net_address.h"
 
 #include <arpa/inet.h>
 #include <fcntl.h>

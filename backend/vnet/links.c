@@ -7,12 +7,12 @@
 #include "backend/vnet/apply_private.h"
 
 #include "backend/base/error.h"
-#include "backend/base/net_address.h"
 #include "backend/base/program.h"
 #include "backend/net/kernel.h"
 #include "backend/net/link.h"
 #include "backend/vnet/subnet.h"
 #include "backend/wire/message.h"
+#include "backend/wire/values/ip/net_address.h"
 
 #include <net/if.h>
 

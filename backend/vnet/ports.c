@@ -3,10 +3,10 @@
 #include "backend/vnet/apply.h"
 
 #include "backend/base/io.h"
-#include "backend/base/net_address.h"
 #include "backend/base/text.h"
 #include "backend/net/link.h"
 #include "backend/wire/message.h"
+#include "backend/wire/values/ip/net_address.h"
 
 #include <arpa/inet.h>
 #include <netlink/route/route.h>

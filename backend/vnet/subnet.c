@@ -1,6 +1,6 @@
 #include "backend/vnet/subnet.h"
 
-#include "backend/base/net_address.h"
+#include "backend/wire/values/ip/net_address.h"
 
 #include <arpa/inet.h>
 #include <string.h>

@@ -5,7 +5,7 @@
 #include "backend/base/size.h"
 #include "backend/base/text.h"
 #include "backend/base/text_file.h"
-#include "backend/wire/values/host_address.h"
+#include "backend/wire/values/ip/host_address.h"
 #include "backend/wire/values/ssh_key.h"
 #include "conf/installer/spelling.h"
 

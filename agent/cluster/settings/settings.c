@@ -6,12 +6,12 @@
 #include "agent/store/document.h"
 #include "agent/task/manager.h"
 #include "backend/base/error.h"
-#include "backend/base/net_address.h"
 #include "backend/base/text.h"
 #include "backend/ha/lease.h"
 #include "backend/http/proxy.h"
 #include "backend/wire/message.h"
 #include "backend/wire/method.h"
+#include "backend/wire/values/ip/net_address.h"
 
 static const struct {
     const char *name;

@@ -19,7 +19,6 @@
 #include "agent/task/agent_call.h"
 #include "backend/base/error.h"
 #include "backend/base/error_reason.h"
-#include "backend/base/net_address.h"
 #include "backend/guest/backup/backup.h"
 #include "backend/guest/backup/restore.h"
 #include "backend/guest/disks.h"
@@ -32,6 +31,7 @@
 #include "backend/wire/message.h"
 #include "backend/wire/params/firewall.h"
 #include "backend/wire/params/guest.h"
+#include "backend/wire/values/ip/net_address.h"
 
 #include <string.h>
 #include <sys/stat.h>

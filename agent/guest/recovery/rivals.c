@@ -10,10 +10,10 @@
 #include "agent/guest/recovery/originals.h"
 #include "agent/guest/recovery/sharing.h"
 #include "backend/base/error.h"
-#include "backend/base/net_address.h"
 #include "backend/storage/filesystem/layer.h"
 #include "backend/wire/message.h"
 #include "backend/wire/params/results.h"
+#include "backend/wire/values/ip/net_address.h"
 
 enum { WATCH_SECONDS = 2, PROBE_DEADLINE = 30000 /* ms */ };
 

@@ -3,10 +3,10 @@
 #include "agent/guest/inventory/guests_private.h"
 #include "agent/store/document.h"
 #include "agent/store/guest_record.h"
-#include "backend/base/net_address.h"
 #include "backend/base/text.h"
 #include "backend/guest/spec/fields.h"
 #include "backend/wire/message.h"
+#include "backend/wire/values/ip/net_address.h"
 
 #include <arpa/inet.h>
 

@@ -3,7 +3,6 @@
 #include "agent/guest/rules/addresses.h"
 #include "agent/task/agent_call.h"
 #include "backend/base/error.h"
-#include "backend/base/net_address.h"
 #include "backend/guest/spec/fields.h"
 #include "backend/net/link.h"
 #include "backend/vnet/config.h"
@@ -11,6 +10,7 @@
 #include "backend/wire/message.h"
 #include "backend/wire/params/guest.h"
 #include "backend/wire/params/vnet.h"
+#include "backend/wire/values/ip/net_address.h"
 
 enum { ETHERNET_MTU = 1500 };
 

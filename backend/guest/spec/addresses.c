@@ -3,7 +3,7 @@
 #include "backend/base/each.h"
 #include "backend/base/error.h"
 #include "backend/guest/spec/fields.h"
-#include "backend/wire/values/host_address.h"
+#include "backend/wire/values/ip/host_address.h"
 
 /* One IP version of one NIC. */
 typedef struct {

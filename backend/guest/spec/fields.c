@@ -5,7 +5,7 @@
 #include "backend/guest/spec/health_check.h"
 #include "backend/guest/spec/list_syntax.h"
 #include "backend/wire/message.h"
-#include "backend/wire/values/host_address.h"
+#include "backend/wire/values/ip/host_address.h"
 #include "backend/wire/values/ssh_key.h"
 #include "backend/wire/values/user_data.h"
 

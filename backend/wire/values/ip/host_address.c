@@ -1,4 +1,4 @@
-#include "backend/wire/values/host_address.h"
+#include "backend/wire/values/ip/host_address.h"
 
 #include <arpa/inet.h>
 #include <string.h>

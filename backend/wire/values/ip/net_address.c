@@ -1,4 +1,4 @@
-#include "backend/base/net_address.h"
+#include "backend/wire/values/ip/net_address.h"
 
 #include "backend/base/each.h"
 

@@ -1,4 +1,4 @@
-/* base/net_address - IPv4 and IPv6 addresses as text. Pure. */
+/* ip/net_address - IPv4 and IPv6 addresses as text. Pure. */
 #pragma once
 
 #include <glib.h>

@@ -1,4 +1,4 @@
-/* values/host_address - whether an IP address can be a machine's own, or its gateway. Pure.
+/* ip/host_address - whether an IP address can be a machine's own, or its gateway. Pure.
  *
  * Guests, a node's network and the installer's answers share these rules. A fault is a static
  * text that follows the address: "is a multicast address". */
