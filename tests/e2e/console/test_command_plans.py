@@ -92,8 +92,8 @@ def deletion(lab):
 
     out(lab, "guest start doomed")
     planned, refused = run(lab, "guest rm doomed --plan"), run(lab, "guest rm doomed --confirm doomed")
-    same("the plan to delete a running guest fails as the deletion does", (1, refused.stderr.split(": ")[-2:]),
-         (planned.returncode, planned.stderr.split(": ")[-2:]))
+    same("the plan to delete a running guest fails as the deletion does", [(1, "it is running")] * 2,
+         [(one.returncode, one.stderr.split(": ")[-1].strip()) for one in (planned, refused)])
     out(lab, "guest stop doomed")
 
 
