@@ -2,6 +2,7 @@
 
 # Which guest is which. Pure; tests/sim builds it too.
 reconcile_sources = files(
+  'reconcile/failover.c',
   'reconcile/ledger.c',
   'reconcile/match.c',
   'reconcile/pass.c',

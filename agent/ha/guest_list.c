@@ -1,7 +1,12 @@
 #include "agent/ha/guest_list.h"
+#include "agent/guest/inventory/guests.h"
 #include "backend/base/io.h"
 #include "backend/base/text.h"
 #include "backend/wire/message.h"
+
+#include <string.h>
+
+#define HELD "held "
 
 enum { DEADLINE = 20000 /* ms */ };
 
@@ -72,12 +77,32 @@ GStrv ha_guest_list_get_saved_entries(const HaGuestList *list)
     return g_strsplit(list->written, "\n", -1);
 }
 
+char *ha_guest_list_format_held(int number, const char *native)
+{
+    return g_strdup_printf(HELD "%d %s", number, native);
+}
+
+static void recall_if_held(GuestTable *guests, const char *line)
+{
+    if (!g_str_has_prefix(line, HELD))
+        return;
+
+    char *rest;
+    const gint64 number = g_ascii_strtoll(line + strlen(HELD), &rest, 10);
+    if (number >= GUEST_NUMBER_MIN && number <= GUEST_NUMBER_MAX &&
+        g_str_has_prefix(rest, " /"))
+        guest_table_recall_held(guests, (int)number, rest + 1);
+}
+
 HaGuestList *ha_guest_list_new(Agent *agent)
 {
     HaGuestList *list = g_new0(HaGuestList, 1);
     list->agent = agent;
     if (!g_file_get_contents(HA_ROLL, &list->written, NULL, NULL))
         list->written = g_strdup("");
+
+    SPLIT_EACH (line, list->written, "\n")
+        recall_if_held(agent->guests, line);
     return list;
 }
 

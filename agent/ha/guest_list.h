@@ -6,8 +6,8 @@
  * it is under HA.
  *
  * The file has one native identifier per line; a missing file is an empty list. A line "held
- * NUMBER NATIVE" says that the local guest with that identifier is guest NUMBER: see
- * manager/identity.c. */
+ * NUMBER NATIVE" says that the local guest with that identifier is guest NUMBER. That outlasts
+ * a failover, after which the store cannot tell the stale container from a namesake. */
 #pragma once
 
 #include "agent/agent.h"
@@ -15,8 +15,10 @@
 
 typedef struct HaGuestList HaGuestList;
 
+/* Reads the file, and gives its "held" lines to the guest table. */
 HaGuestList *ha_guest_list_new(Agent *agent);
 void ha_guest_list_free(HaGuestList *list);
+char *ha_guest_list_format_held(int number, const char *native);
 /* Replaces the list with the lines, which it sorts in place; a worker writes the changes. */
 void ha_guest_list_replace(HaGuestList *list, GPtrArray *lines);
 /* Whether the last replacement is on disk. */

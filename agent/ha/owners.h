@@ -1,6 +1,9 @@
-/* ha/owners - which node has which guest, HA or not: a table of the store's guest/NUMBER. */
+/* ha/owners - which node has which guest, HA or not: the records of the guests' ledger, joined
+ * with what the manager knows. They are borrowed until the store changes. */
 #pragma once
 
+#include "agent/agent.h"
+#include "agent/guest/reconcile/ledger.h"
 #include "agent/ha/guest.h"
 #include "backend/guest/spec/spec.h"
 
@@ -8,15 +11,11 @@
  * size, to limit store writes. */
 #define HA_MEMORY_STEP (G_GINT64_CONSTANT(256) << 20)
 
-/* The store's data on a guest of any node, HA or not. */
+/* What placement needs of a guest's definition. */
 typedef struct {
-    int number;
-    GuestKind kind;
-    char *id, *name, *native, *node, *from;
-    GuestState state;
-    gint64 memory;         /* bytes; 0: not read from its definition yet */
-    gboolean is_restoring; /* read with `memory`; its live restore has not ended */
-} HaOwner;
+    gint64 memory;         /* bytes */
+    gboolean is_restoring; /* its live restore has not ended */
+} HaDefinitionFacts;
 
 /* What the manager knows of a guest; borrowed until the main context runs again. */
 typedef struct {
@@ -27,26 +26,24 @@ typedef HaManagedGuest (*HaManagedLookup)(gconstpointer user, int number);
 
 typedef struct HaOwners HaOwners;
 
-/* Reads all guests. */
-HaOwners *ha_owners_new(const Store *store, HaManagedLookup find_managed, gconstpointer user);
+HaOwners *ha_owners_new(const Agent *agent, HaManagedLookup find_managed, gconstpointer user);
 void ha_owners_free(HaOwners *owners);
-/* Rereads the document guest/NUMBER after a change. */
-void ha_owners_reload(HaOwners *owners, int number);
+/* Call when one of the guest's documents has changed. */
+void ha_owners_forget_definition(HaOwners *owners, int number);
 
-/* Returns the table number -> HaOwner, borrowed. */
+/* Returns the table number -> LedgerRecord, borrowed. */
 GHashTable *ha_owners_get_all(const HaOwners *owners);
 /* Both return NULL if there is no such guest. */
-HaOwner *ha_owners_find(const HaOwners *owners, int number);
-const HaOwner *ha_owners_find_by_id(const HaOwners *owners, const char *id);
+const LedgerRecord *ha_owners_find(const HaOwners *owners, int number);
+const LedgerRecord *ha_owners_find_by_id(const HaOwners *owners, const char *id);
 HaManagedGuest ha_owners_find_managed(const HaOwners *owners, int number);
 /* Whether some guest with that native identifier is under HA. */
 gboolean ha_owners_has_managed(const HaOwners *owners, const char *native);
 /* Returns another guest with the same native identifier that is on `node` or migrates there, or
  * NULL. */
-const HaOwner *ha_owners_find_namesake(const HaOwners *owners, int number, GuestKind kind,
-                                       const char *native, const char *node);
-/* Returns the guest's memory in bytes, and sets owner->is_restoring. Both are cached until the
- * guest's definition changes. */
-gint64 ha_owners_read_memory(const HaOwners *owners, HaOwner *owner);
+const LedgerRecord *ha_owners_find_namesake(const HaOwners *owners, int number, GuestKind kind,
+                                            const char *native, const char *node);
+/* Cached until ha_owners_forget_definition(). */
+HaDefinitionFacts ha_owners_read_definition(const HaOwners *owners, const LedgerRecord *guest);
 /* Parses the store's definition of a guest; NULL if there is none. */
 GuestSpec *ha_read_guest_spec(const Store *store, GuestKind kind, int number);

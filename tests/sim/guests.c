@@ -13,11 +13,6 @@
 
 enum { STEPS = 150, HEALING_ROUNDS_MAX = 1000 };
 
-#define INHERITS "inherits from another guest"
-#define LOSES    "has lost its number or its tag"
-#define STUCK    "is gone, but not shown as missing"
-#define TWICE    "has two records"
-
 /* ---- the promises ---- */
 
 static void check_and_tag(Node *node, int place)
@@ -104,7 +99,7 @@ static void disturb(Node *node)
 
         /* A power cut, which no task would outlive. */
         const guint lost = node->task.type ? 0 : random_below(random, 3);
-        node->applied -= MIN(lost, node->applied);
+        node->applied -= MIN(lost, node->applied - node->flushed);
     }
 }
 
@@ -124,8 +119,12 @@ static gboolean mend(Node *node)
 static gboolean work(Node *node)
 {
     gboolean has_worked = node_advance_task(node);
-    for (int place = 0; place < PLACES; place++)
+    for (int place = 0; place < PLACES; place++) {
+        has_worked |= node_stop_stray(node, place);
         has_worked |= node_report(node, place);
+        has_worked |= node_advance_removal(node, place);
+    }
+    has_worked |= node_advance_unmarking(node);
     has_worked |= node_survey(node);
     while (node_advance_transaction(node) || node_apply_log(node))
         has_worked = TRUE;
@@ -142,8 +141,10 @@ static void take_step(Node *node)
         node_begin_task(node);
     else if (percent < 44)
         node_advance_task(node);
-    else if (percent < 60)
+    else if (percent < 58)
         node_report(node, (int)random_below(random, PLACES));
+    else if (percent < 60)
+        node_advance_removal(node, (int)random_below(random, PLACES));
     else if (percent < 64)
         node_survey(node);
     else if (percent < 74)
@@ -155,6 +156,19 @@ static void take_step(Node *node)
     else if (percent < 88)
         node_decide_doubt(node);
     else if (percent < 92)
+        disturb(node);
+    else
+        mend(node);
+}
+
+static void take_step_of_outage(Node *node)
+{
+    const guint percent = random_below(&node->world->random, 100);
+    if (percent < 35)
+        node_replace_other(node);
+    else if (percent < 60)
+        work(node);
+    else if (percent < 75)
         disturb(node);
     else
         mend(node);
@@ -178,8 +192,12 @@ static void heal(World *world)
     }
 
     for (const Node *node = world->nodes; node < world->nodes + NODES; node++)
+        for (int place = 0; place < PLACES && !is_busy; place++)
+            node_check_failovers(node, place);
+
+    for (const Node *node = world->nodes; node < world->nodes + NODES; node++)
         if (node->task.type || (is_busy && node->index == NODES - 1))
-            world_fail(node, node->task.place, "never comes to rest");
+            world_fail(node, node->task.place, RESTLESS);
 }
 
 /* Returns the broken promise (g_free), or NULL. */
@@ -197,9 +215,13 @@ static char *run_history(guint64 seed, gboolean is_traced)
 
     /* With fewer nodes in play, more befalls each guest. */
     const guint busy_nodes = 1 + random_below(&world.random, NODES);
+    const gboolean has_outages = busy_nodes > 1 && random_once_in(&world.random, 2);
     for (int step = 0; step < STEPS && !world.failure; step++) {
         Node *node = &world.nodes[random_below(&world.random, busy_nodes)];
-        take_step(node);
+        if (has_outages && random_once_in(&world.random, 2))
+            take_step_of_outage(node);
+        else
+            take_step(node);
         check_node(node);
     }
     if (!world.failure)
@@ -232,6 +254,12 @@ static const char *set_fault(const char *name)
         {"no-survey", LOSES, RECONCILE_FAULT_NO_SURVEY},
         {"shared-uuid", INHERITS, RECONCILE_FAULT_SHARED_UUID},
         {"stale-store", TWICE, RECONCILE_FAULT_STALE_STORE},
+        {"never-removes", STAYS, RECONCILE_FAULT_NEVER_REMOVES},
+        {"early-removal", NEEDED, RECONCILE_FAULT_EARLY_REMOVAL},
+        {"any-namesake", NEEDED, RECONCILE_FAULT_ANY_NAMESAKE},
+        {"any-original", NEEDED, RECONCILE_FAULT_ANY_ORIGINAL},
+        {"never-takes", UNTAKEN, RECONCILE_FAULT_NEVER_TAKES},
+        {"never-unmarks", MARKED, RECONCILE_FAULT_NEVER_UNMARKS},
     };
 
     for (size_t i = 0; i < G_N_ELEMENTS(faults); i++)

@@ -6,7 +6,7 @@ static int pick(Node *node, int below)
     return (int)random_below(&node->world->random, (guint)below);
 }
 
-static Machine with_new_files(World *world, Machine machine)
+Machine world_give_new_files(World *world, Machine machine)
 {
     machine.directory = machine.root = ++world->serial;
     return machine;
@@ -15,14 +15,19 @@ static Machine with_new_files(World *world, Machine machine)
 static Machine make_guest(World *world, gboolean has_uuid)
 {
     const int guest = ++world->guest_count;
-    return with_new_files(world, (Machine){.guest = guest, .uuid = has_uuid ? guest : 0});
+    return world_give_new_files(world, (Machine){.guest = guest, .uuid = has_uuid ? guest : 0});
 }
 
-static gboolean is_locked(const Node *node, int place)
+static gboolean has_task(const Node *node, int place)
 {
     const Task *task = &node->task;
     return task->type &&
            (task->place == place || (task->type == TASK_RENAME && task->to == place));
+}
+
+static gboolean is_locked(const Node *node, int place)
+{
+    return has_task(node, place) || node_keeps_place_for_ha(node, place);
 }
 
 static gboolean is_free(const Node *node, int place)
@@ -86,7 +91,7 @@ static void change_container(Node *node, int place, int to)
     } else if (act == CARRY && is_free(node, to) && before.uuid &&
                !world->is_copied[before.uuid]) {
         *machine = (Machine){0};
-        node->machines[to] = with_new_files(world, before);
+        node->machines[to] = world_give_new_files(world, before);
         guest->is_carried = TRUE;
     } else {
         return;
@@ -98,11 +103,13 @@ static void change_container(Node *node, int place, int to)
 void node_change_by_hand(Node *node)
 {
     const int place = pick(node, pick(node, 2) ? PATHS : PLACES);
-    if (is_locked(node, place))
+    if (has_task(node, place))
         return;
 
     if (node->machines[place].guest && pick(node, 6) == 0)
         node->machines[place].runs ^= 1;
+    else if (is_locked(node, place))
+        return;
     else if (place < PATHS)
         change_container(node, place, pick(node, PATHS));
     else
@@ -116,7 +123,7 @@ gboolean node_decide_doubt(Node *node)
 
     for (int place = 0; place < PATHS; place++) {
         const GuestClaim *claim = node_get_claim(node, place);
-        if (!claim || !claim_is_doubted(claim) || is_locked(node, place))
+        if (!claim || !claim_is_doubted(claim) || has_task(node, place))
             continue;
 
         const int number = claim->entry.number;
@@ -134,8 +141,7 @@ gboolean node_decide_doubt(Node *node)
 
 static gboolean accepts_request(Node *node)
 {
-    while (node_apply_log(node))
-        continue;
+    node_catch_up(node);
     return node->is_listed && !node->task.type;
 }
 
@@ -149,7 +155,7 @@ static void set_task(Node *node, Task task)
     node->task = task;
 }
 
-static gboolean has_room(const Node *node, int place)
+gboolean node_has_room(const Node *node, int place)
 {
     return node->is_current && is_free(node, place) && !node->reported[place].guest &&
            !node->undefined[place].guest;
@@ -157,7 +163,8 @@ static gboolean has_room(const Node *node, int place)
 
 static void begin_creation(Node *node, int place)
 {
-    if (!has_room(node, place) || guest_ledger_find_claim(node->ledger, world_natives[place]))
+    if (!node_has_room(node, place) ||
+        guest_ledger_find_claim(node->ledger, world_natives[place]))
         return;
 
     set_task(node, (Task){.type = TASK_CREATE, .place = place});
@@ -181,15 +188,17 @@ static void begin_takeover(Node *node, Node *lost, int place)
     Machine *machine = &lost->machines[place];
     const int number = world->guests[machine->guest].number;
     const GuestClaim *stored = world->records[number].claim;
-    if (!stored || lost->task.type || !has_room(node, place))
+    if (!stored || world->records[number].ha || lost->task.type || !node_has_room(node, place))
         return;
     if (!g_str_equal(stored->entry.native, world_natives[place]))
         return;
 
     begin_arrival(node, number, place);
-    node->machines[place] = with_new_files(world, *machine);
+    node->machines[place] = world_give_new_files(world, *machine);
     node->task.has_acted = TRUE;
 
+    if (pick(node, 4))
+        world_mark_takeover(lost, place, number);
     world->is_copied[machine->uuid] = TRUE;
     machine->guest = ++world->guest_count;
 
@@ -202,6 +211,9 @@ static void begin_change(Node *node, Node *other, int place)
     Task task = {
         .type = TASK_RENAME + pick(node, 4), .number = node->listed[place], .place = place};
     if (node->world->guests[node->machines[place].guest].number != task.number)
+        return;
+
+    if (node_keeps_place_for_ha(node, place) && task.type != TASK_SEND)
         return;
 
     if (task.type == TASK_RENAME) {
@@ -218,10 +230,11 @@ static void begin_change(Node *node, Node *other, int place)
     if (!node_is_settled(node, place) || has_unknown_copy(node, place))
         return;
     if (task.type == TASK_SEND) {
-        if (!node->is_current || !accepts_request(other) || !has_room(other, place))
+        if (!node->is_current || !accepts_request(other) || !node_has_room(other, place))
             return;
 
         task.to = other->index;
+        world_begin_ha_migration(node, other, task.number);
         begin_arrival(other, task.number, place);
     }
     set_task(node, task);
@@ -240,6 +253,18 @@ void node_begin_task(Node *node)
         begin_takeover(node, other, place);
     else
         begin_creation(node, place);
+}
+
+void node_replace_other(Node *node)
+{
+    Node *other = &node->world->nodes[(node->index + 1 + pick(node, NODES - 1)) % NODES];
+    for (int place = 0; place < PLACES && accepts_request(node); place++) {
+        node_begin_failover(node, other, place);
+        if (node->task.type || other->ledger || other->held_by)
+            continue;
+        if (other->machines[place].guest && pick(node, 4) == 0)
+            begin_takeover(node, other, place);
+    }
 }
 
 /* ---- their work and their end ---- */
@@ -278,11 +303,11 @@ static void act(Node *node)
     } else if (task->type == TASK_SEND) {
         Node *target = &world->nodes[task->to];
         target->task.has_acted = TRUE;
-        if (fails)
-            return;
-
-        target->machines[task->place] = with_new_files(world, *machine);
-        *machine = (Machine){0};
+        if (!fails) {
+            target->machines[task->place] = world_give_new_files(world, *machine);
+            *machine = (Machine){0};
+        }
+        world_end_ha_migration(target, task->number, !fails);
     }
 }
 

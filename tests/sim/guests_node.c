@@ -49,6 +49,12 @@ gboolean claim_is_doubted(const GuestClaim *claim)
     return json_is_true(json_object_get(claim->entry.last_seen, "doubted"));
 }
 
+/* A container's definition is its UUID, and unknown without one. */
+static guint64 hash_machine(GuestKind kind, int uuid)
+{
+    return kind == GUEST_KIND_VM ? 1 : (guint64)uuid;
+}
+
 /* ---- the questions ---- */
 
 static GuestWork get_work(const GuestEntry *guest, gpointer user)
@@ -76,9 +82,20 @@ static gboolean always(int number, gpointer user)
     return TRUE;
 }
 
-static gboolean may_vanish(const GuestEntry *guest, gpointer user)
+static GuestAssignment get_assignment(int number, gpointer user)
 {
-    return FALSE;
+    const Node *node = user;
+    const Stored *stored = &node->copy[number];
+    if (!stored->ha)
+        return GUEST_UNASSIGNED;
+    if (stored->ha == node)
+        return stored->ha_to ? GUEST_ASSIGNED_MOVING : GUEST_ASSIGNED_HERE;
+    return stored->ha_to == node ? GUEST_ASSIGNED_MOVING : GUEST_ASSIGNED_ELSEWHERE;
+}
+
+static gboolean is_steady(const char *native, gpointer user)
+{
+    return TRUE;
 }
 
 static gboolean was_this_node(const GuestEntry *guest, const char *node, gpointer user)
@@ -100,8 +117,8 @@ static const GuestQuestions questions = {.get_work = get_work,
                                          .is_listed = is_listed,
                                          .is_reserved = never,
                                          .is_replicated = never,
-                                         .is_supervised = never,
-                                         .may_vanish = may_vanish,
+                                         .get_assignment = get_assignment,
+                                         .is_steady = is_steady,
                                          .was_this_node = was_this_node,
                                          .has_definition = always,
                                          .hash_definition = hash_definition,
@@ -127,11 +144,19 @@ static void begin_transaction(Node *node, const GuestClaim *claim)
     g_array_append_val(node->transactions, transaction);
 }
 
+static void list_guest(Node *node, int place, const ReconcileAction *action)
+{
+    const gboolean may_differ = action->verb == RECONCILE_RENUMBER || !node->listed[place];
+    if (!may_differ && node->listed[place] != action->number)
+        world_fail(node, place, "changes its number without notice");
+    node->listed[place] = action->verb == RECONCILE_UNLIST ? 0 : action->number;
+}
+
 static void carry_out(Node *node, const ReconcileAction *action)
 {
-    static const char *const verbs[] = {"drop",     "claim",      "delete", "write",
-                                        "unlist",   "renumber",   "list",   "add",
-                                        "replaced", "late state", "survey"};
+    static const char *const verbs[] = {
+        "drop", "claim",    "delete",     "write",  "unlist", "renumber", "list",
+        "add",  "replaced", "late state", "remove", "rename", "unmark",   "survey"};
     if (action->claim)
         world_trace(node, "    %s %d %s, phase %d%s", verbs[action->verb], action->number,
                     action->claim->entry.native, action->claim->phase,
@@ -144,14 +169,20 @@ static void carry_out(Node *node, const ReconcileAction *action)
         begin_transaction(node, action->claim);
     if (action->verb == RECONCILE_SURVEY)
         node->wants_survey = TRUE;
+    if (action->verb == RECONCILE_UNMARK && !node->unmarking) {
+        node->unmarking = action->number;
+        node->unmarking_change = node->copy[action->number].change;
+    }
     if (!action->native || action->verb == RECONCILE_LATE_STATE)
         return;
 
     const int place = find_place(action->native);
-    const gboolean may_differ = action->verb == RECONCILE_RENUMBER || !node->listed[place];
-    if (!may_differ && node->listed[place] != action->number)
-        world_fail(node, place, "changes its number without notice");
-    node->listed[place] = action->verb == RECONCILE_UNLIST ? 0 : action->number;
+    if (action->verb == RECONCILE_REMOVE)
+        node_begin_removal(node, place, action->number);
+    else if (action->verb == RECONCILE_RENAME)
+        node_rename_original(node, place, action->number);
+    else
+        list_guest(node, place, action);
 }
 
 static void reconcile(Node *node, gboolean is_surveyed)
@@ -171,6 +202,7 @@ static void reconcile(Node *node, gboolean is_surveyed)
     guest_reconcile_apply(node->ledger, actions);
     ARRAY_EACH (const ReconcileAction, action, actions)
         carry_out(node, action);
+    node_write_guest_list(node);
 }
 
 void node_reconcile(Node *node)
@@ -189,14 +221,14 @@ static json_t *make_traits(const Machine *machine)
         .uuid = uuid, .root = "/root", .root_stamp = root, .directory_stamp = directory});
 }
 
-static gboolean is_reported(const Node *node, int place)
+gboolean node_is_reported(const Node *node, int place)
 {
     return memcmp(&node->machines[place], &node->reported[place], sizeof(Machine)) == 0;
 }
 
 gboolean node_report(Node *node, int place)
 {
-    if (!node->ledger || is_reported(node, place))
+    if (!node->ledger || node_is_reported(node, place))
         return FALSE;
 
     const Machine *machine = &node->machines[place];
@@ -207,10 +239,10 @@ gboolean node_report(Node *node, int place)
     if (machine->guest) {
         const LedgerReport report = {.kind = entry.kind,
                                      .native = entry.native,
-                                     .name = entry.name,
+                                     .name = machine->is_renamed ? "renamed" : entry.name,
                                      .state = machine->runs ? "running" : "stopped",
                                      .traits = place < PATHS ? make_traits(machine) : NULL,
-                                     .definition = (guint64)machine->uuid};
+                                     .definition = hash_machine(entry.kind, machine->uuid)};
         guest_ledger_set_report(node->ledger, &report);
         json_decref(report.traits);
     } else {
@@ -241,9 +273,53 @@ gboolean node_survey(Node *node)
 
 /* ---- the store ---- */
 
+void world_log(World *world, Stored *stored)
+{
+    stored->change = world->log->len + 1;
+    g_array_append_val(world->log, *stored);
+}
+
+static void add_marks(Node *node, const Stored *stored)
+{
+    const Mark *left = &stored->left[node->index];
+    const GuestEntry *entry = &stored->claim->entry;
+    if (left->native) {
+        g_autofree char *uuid = left->uuid ? g_strdup_printf("u%d", left->uuid) : NULL;
+        const guint64 definition =
+            left->has_own_data ? 0 : hash_machine(entry->kind, left->uuid);
+        guest_ledger_add_mark(node->ledger, &(GuestOriginal){.native = left->native,
+                                                             .kind = entry->kind,
+                                                             .successor = stored->number,
+                                                             .shares_disks = TRUE,
+                                                             .definition = definition,
+                                                             .uuid = uuid});
+    }
+
+    if (!stored->successor || stored->node != node->index)
+        return;
+    if (node->copy[stored->successor].claim)
+        guest_ledger_add_mark(node->ledger, &(GuestOriginal){.native = entry->native,
+                                                             .kind = entry->kind,
+                                                             .number = stored->number,
+                                                             .successor = stored->successor,
+                                                             .rename = "renamed"});
+}
+
+static void read_marks(Node *node)
+{
+    guest_ledger_clear_marks(node->ledger);
+    for (const Stored *stored = node->copy; stored < node->copy + NUMBERS_MAX; stored++)
+        if (stored->claim)
+            add_marks(node, stored);
+}
+
 static void apply_entry(Node *node, guint index)
 {
     const Stored *stored = &g_array_index(node->world->log, Stored, index);
+    const gboolean has_same_record = node->copy[stored->number].revision == stored->revision;
+    node->copy[stored->number] = *stored;
+    if (has_same_record)
+        return;
     if (!stored->claim) {
         guest_ledger_set_record(node->ledger, stored->number, NULL);
         return;
@@ -268,6 +344,7 @@ gboolean node_apply_log(Node *node)
     for (guint n = 1 + random_below(&world->random, 4); n && node->applied < world->log->len;
          n--)
         apply_entry(node, node->applied++);
+    read_marks(node);
     world_trace(node, "  has revision %u of %u", node->applied, world->log->len);
 
     if (!node->is_current && node->applied == world->log->len) {
@@ -276,6 +353,12 @@ gboolean node_apply_log(Node *node)
     }
     node_reconcile(node);
     return TRUE;
+}
+
+void node_catch_up(Node *node)
+{
+    while (node_apply_log(node))
+        continue;
 }
 
 static void commit(const Node *node, Transaction *transaction)
@@ -297,7 +380,7 @@ static void commit(const Node *node, Transaction *transaction)
     if (guest_claim_is_pending_delete(transaction->claim))
         *stored = (Stored){.number = number};
 
-    g_array_append_val(world->log, *stored);
+    world_log(world, stored);
     world_trace(node, "  commits %d as revision %u", number, world->log->len);
 }
 
@@ -333,7 +416,12 @@ void node_start(Node *node)
     node->wants_survey = TRUE;
     for (guint i = 0; i < node->applied; i++)
         apply_entry(node, i);
+    read_marks(node);
     node_reconcile(node);
+
+    for (int place = 0; place < PATHS; place++)
+        if (node->held[place])
+            guest_ledger_recall_held(node->ledger, node->held[place], world_natives[place]);
 
     const Task *task = &node->task;
     const GuestEntry entry = world_make_entry(task->number, task->place);
@@ -356,6 +444,10 @@ void node_kill(Node *node)
     g_clear_pointer(&node->ledger, guest_ledger_free);
     memset(node->reported, 0, sizeof node->reported);
     memset(node->listed, 0, sizeof node->listed);
+    memset(node->copy, 0, sizeof node->copy);
+    memset(node->removing, 0, sizeof node->removing);
+    memset(node->removed, 0, sizeof node->removed);
+    node->unmarking = 0;
     node->is_listed = node->is_current = FALSE;
 
     /* A creation has no task before it has a number. */
@@ -365,7 +457,7 @@ void node_kill(Node *node)
 
 const GuestClaim *node_get_claim(const Node *node, int place)
 {
-    if (!node->listed[place] || !is_reported(node, place))
+    if (!node->listed[place] || !node_is_reported(node, place))
         return NULL;
 
     const LedgerReport *report =

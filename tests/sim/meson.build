@@ -47,7 +47,7 @@ foreach name : ['balance', 'contradictions', 'failback', 'freeze', 'groups', 'me
 endforeach
 
 # Which guest is which (guests_world.h). The first three faults are those of release 0.4.0.
-guests_sim_sources = files('guests.c', 'guests_acts.c', 'guests_node.c', 'random.c')
+guests_sim_sources = files('guests.c', 'guests_acts.c', 'guests_failover.c', 'guests_node.c', 'random.c')
 guests_sim = executable('guests', guests_sim_sources, reconcile_sources, include_directories: root_inc,
   dependencies: guest)
 guests_sim_faults = executable('guests-faults', guests_sim_sources, reconcile_sources,
@@ -55,7 +55,8 @@ guests_sim_faults = executable('guests-faults', guests_sim_sources, reconcile_so
 
 test('guests-sim', guests_sim, args: ['--runs', '1000'], suite: ['unit', 'sim'], timeout: 300)
 test('guests-sim-100000', guests_sim, args: ['--runs', '100000'], suite: 'sim', timeout: 3600)
-foreach fault : ['path-only', 'no-moves', 'never-missing', 'no-survey', 'shared-uuid', 'stale-store']
+foreach fault : ['path-only', 'no-moves', 'never-missing', 'no-survey', 'shared-uuid', 'stale-store',
+                 'never-removes', 'early-removal', 'any-namesake', 'any-original', 'never-takes', 'never-unmarks']
   test('guests-sim-' + fault, guests_sim_faults, args: ['--fault', fault, '--runs', '10000'],
     suite: ['unit', 'sim'], timeout: 600)
 endforeach

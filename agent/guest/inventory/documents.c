@@ -9,6 +9,8 @@
 #include "backend/base/error.h"
 #include "backend/wire/message.h"
 
+#include <string.h>
+
 /* With more transactions than this under way, their ends are handled together. */
 enum { TRANSACTIONS_FEW = 16 };
 
@@ -99,6 +101,12 @@ static void on_store_changed(const char *path, const StoreDocument *document, gu
                !guest_ledger_get_claim(documents->ledger, number)) {
         note_if_concerned(documents, number);
     }
+}
+
+static void on_assignment_changed(const char *path, const StoreDocument *document,
+                                  guint64 revision, gpointer user)
+{
+    note_if_concerned(user, (int)g_ascii_strtoll(strrchr(path, '/') + 1, NULL, 10));
 }
 
 /* ---- guests that are about to be created ---- */
@@ -286,18 +294,6 @@ static void on_backup_key_carried_over(guint64 revision, const GError *error, gp
         reconcile_soon(documents);
 }
 
-static gboolean are_all_guests_stored(const GuestLedger *ledger)
-{
-    HASH_EACH (const GuestClaim, claim, ledger->claims)
-        if (claim->phase == CLAIM_OWNED && !guest_ledger_is_stored(ledger, claim))
-            return FALSE;
-
-    HASH_EACH (const LedgerReport, report, ledger->reports)
-        if (!report->is_judged)
-            return FALSE;
-    return TRUE;
-}
-
 /* The documents from before a join may hold the only copy of a backup key, so they stay until
  * the cluster has every key. */
 static void retire_pre_join_documents(GuestDocuments *documents)
@@ -309,7 +305,7 @@ static void retire_pre_join_documents(GuestDocuments *documents)
     documents->is_carrying_key = transaction != NULL;
     if (transaction)
         store_commit(documents->store, transaction, on_backup_key_carried_over, documents);
-    else if (are_all_guests_stored(documents->ledger))
+    else if (guest_ledger_has_stored_all(documents->ledger))
         store_delete_pre_join_documents(documents->store);
 }
 
@@ -473,6 +469,8 @@ GuestDocuments *guest_documents_new(Store *store, const char *node,
 
     documents->watch =
         store_watch(store, GUEST_DOCUMENTS_FOLDER, on_store_changed, documents, NULL);
+    documents->ha_watch =
+        store_watch(store, HA_GUEST_FOLDER, on_assignment_changed, documents, NULL);
     reconcile_soon(documents);
     return documents;
 }
@@ -489,6 +487,7 @@ void guest_documents_free(GuestDocuments *documents)
     g_clear_handle_id(&documents->idle, g_source_remove);
     g_clear_handle_id(&documents->timer, g_source_remove);
     store_unwatch(documents->store, documents->watch);
+    store_unwatch(documents->store, documents->ha_watch);
 
     guest_ledger_free(documents->ledger);
     json_decref(documents->retired);

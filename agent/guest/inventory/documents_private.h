@@ -9,7 +9,7 @@ struct GuestDocuments {
     Store *store;
     char *node;
     GuestLedger *ledger;
-    guint watch, idle, timer;
+    guint watch, ha_watch, idle, timer;
     gboolean is_reconciling;
     gboolean is_due;          /* the ledger has changed since guest_reconcile() last ran */
     gboolean is_carrying_key; /* a backup key from before the join is being stored */

@@ -5,7 +5,7 @@
  * once. The alarm is an error while the guest runs beside a rival (recovery/rivals.h).
  *
  * guest_reconcile() finds the twins. Migrating guests are not duplicates, nor are HA guests,
- * which HA handles itself.
+ * whose copies are removed.
  *
  * The record of a guest that its node reports as missing keeps its last state, which says
  * nothing: after 'virsh migrate', the guest has a new number here and is missing there.
@@ -63,16 +63,12 @@ static gboolean is_gone_elsewhere(const GuestTable *table, ClusterGuestItem twin
     if (!guest_is_reported_missing(table->agent, twin.node, twin.id))
         return FALSE;
 
-    const GPtrArray *records =
-        g_hash_table_lookup(table->documents->ledger->elsewhere, WIRE_OR(twin, native, ""));
+    const GuestLedger *ledger = table->documents->ledger;
+    const GPtrArray *records = guest_ledger_list_records(ledger, WIRE_OR(twin, native, ""));
     PTR_EACH (const LedgerRecord, record, records) {
-        const GuestEntry *entry = &record->entry;
-        if (g_str_equal(entry->state, guest_state_name(GUEST_STATE_STOPPED)))
+        if (!guest_ledger_may_have_twin(ledger, record) || record->state == GUEST_STATE_STOPPED)
             continue;
-
-        g_autofree char *id =
-            g_strdup_printf("%s/%d", guest_kind_name(entry->kind), entry->number);
-        if (!guest_is_reported_missing(table->agent, record->node, id))
+        if (!guest_is_reported_missing(table->agent, record->node, record->id))
             return FALSE;
     }
     return TRUE;
@@ -80,8 +76,14 @@ static gboolean is_gone_elsewhere(const GuestTable *table, ClusterGuestItem twin
 
 gboolean guest_table_may_have_duplicate(const GuestTable *table, const char *native)
 {
-    return g_hash_table_contains(table->documents->ledger->elsewhere, native) &&
-           (!guest_table_is_complete(table) || guest_table_find_by_uuid_or_path(table, native));
+    if (guest_table_is_complete(table) && !guest_table_find_by_uuid_or_path(table, native))
+        return FALSE;
+
+    const GPtrArray *records = guest_ledger_list_records(table->documents->ledger, native);
+    PTR_EACH (const LedgerRecord, record, records)
+        if (guest_ledger_may_have_twin(table->documents->ledger, record))
+            return TRUE;
+    return FALSE;
 }
 
 static gboolean was_taken_from(const GuestTable *table, const Guest *guest, const char *node)
@@ -106,7 +108,7 @@ static gboolean raise_alarm(const GuestDuplicates *copies, const Guest *guest,
                      conflict);
         return TRUE;
     }
-    if (guest_originals_will_remove(table, guest))
+    if (guest_table_will_remove_original(copies->table, native))
         return FALSE;
 
     g_autoptr(GError) hold = NULL;

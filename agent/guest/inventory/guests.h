@@ -13,6 +13,7 @@
 #pragma once
 
 #include "agent/agent.h"
+#include "agent/guest/reconcile/ledger.h"
 #include "backend/guest/driver.h"
 #include "backend/node/history.h"
 
@@ -35,6 +36,7 @@ typedef struct {
     gint64 stale_since;    /* since when `summary` is stale; 0: it is current */
     gboolean unreachable;  /* the guest's driver is unresponsive for all guests */
     gint64 acted;          /* monotonic time when the guest's last task ended; 0: none */
+    gint64 removal_failed; /* monotonic time when it was not removed as stale; 0: never */
     gint64 steady;         /* time until which brief pauses caused by replication are hidden */
     GuestSummary *paused;  /* paused state withheld until the `pause` timer fires; or NULL */
     guint pause;
@@ -70,6 +72,10 @@ const char *guest_table_get_uuid_or_path(const GuestTable *table, int number, Gu
 gboolean guest_table_is_complete(const GuestTable *table);
 /* Returns a new array of reasons why the table may be incomplete or stale; usually empty. */
 json_t *guest_table_warnings(const GuestTable *table);
+/* For reading only. Its records are those of the store, and its claims may lag briefly. */
+const GuestLedger *guest_table_get_ledger(const GuestTable *table);
+/* guest_ledger_recall_held(). Call it before the observers start. */
+void guest_table_recall_held(GuestTable *table, int number, const char *native);
 /* Returns TRUE if another node has the guest, and this node has or may have it too. */
 gboolean guest_table_may_have_duplicate(const GuestTable *table, const char *native);
 

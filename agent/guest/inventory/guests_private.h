@@ -43,8 +43,8 @@ struct GuestTable {
     GPtrArray *drivers;    /* of GuestTableDriver */
     GPtrArray *waits;      /* of PendingWait (guests.c) */
     json_t *versions;
-    GHashTable *departed; /* ids of guests that disappeared during this agent run */
-    GHashTable *works;    /* id -> GuestRunningTask, even of guests not seen yet */
+    GHashTable *departed;             /* ids of guests that disappeared during this agent run */
+    GHashTable *works;                /* id -> GuestRunningTask, even of guests not seen yet */
 };
 
 /* A task that is running on a guest. */
@@ -98,6 +98,7 @@ void guest_table_unlist(GuestTable *table, const char *native);
 
 /* questions.c: GuestDocumentsEvents.reconcile */
 GArray *guest_table_reconcile(const GuestFacts *facts, gpointer table);
+gboolean guest_table_will_remove_original(GuestTable *table, const char *native);
 
 /* publish.c: publishes the guest in the inventory. */
 void guest_publish_to_inventory(GuestTable *table, Guest *guest);

@@ -15,6 +15,16 @@
 
 #include <string.h>
 
+const GuestLedger *guest_table_get_ledger(const GuestTable *table)
+{
+    return table->documents->ledger;
+}
+
+void guest_table_recall_held(GuestTable *table, int number, const char *native)
+{
+    guest_ledger_recall_held(guest_documents_open_ledger(table->documents), number, native);
+}
+
 void guest_table_expect_rename(GuestTable *table, const char *id, const char *to)
 {
     GuestLedger *ledger = guest_documents_open_ledger(table->documents);

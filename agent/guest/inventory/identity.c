@@ -76,12 +76,6 @@ void guest_identity_tell_replacement(GuestTable *table, const GuestEntry *old)
     metrics_history_remove_guest(table->agent->history, id);
 }
 
-gboolean guest_identity_has_replaced(const GuestTable *table, const Guest *guest, int number)
-{
-    const GuestClaim *claim = find_claim(table, guest->summary->native);
-    return claim && claim->replaced == number && claim->entry.number != number;
-}
-
 /* ---- the same guest, or a doubt ---- */
 
 void guest_identity_clear_alarm(const GuestTable *table, const Guest *guest)

@@ -16,8 +16,6 @@ void guest_identity_tell_replacement(GuestTable *table, const GuestEntry *old);
 void guest_identity_update_alarm(const GuestTable *table, const Guest *guest);
 void guest_identity_clear_alarm(const GuestTable *table, const Guest *guest);
 
-/* Whether the local guest has taken the path of the one that had this number. */
-gboolean guest_identity_has_replaced(const GuestTable *table, const Guest *guest, int number);
 /* Returns a new array with the IDs of the guests in doubt, on all nodes. */
 json_t *guest_identity_list_doubted(const GuestTable *table);
 /* For a task: whether an answer of alarm.list reports a doubt about the guest with this ID. */

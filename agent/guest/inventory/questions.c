@@ -2,14 +2,15 @@
 #include "agent/cluster/cluster.h"
 #include "agent/guest/inventory/documents_private.h"
 #include "agent/guest/inventory/guests_private.h"
-#include "agent/guest/recovery/originals.h"
+#include "agent/store/document.h"
 #include "agent/task/manager.h"
 #include "backend/base/each.h"
+#include "backend/wire/message.h"
 #include "backend/wire/values/ranges.h"
 
 #include <string.h>
 
-enum { ASK_AGAIN_MS = 500 };
+enum { ASK_AGAIN_MS = 500, REMOVE_AGAIN_US = 5 * G_USEC_PER_SEC };
 
 /* The tables are filled at the first question that needs them. */
 typedef struct {
@@ -97,24 +98,36 @@ static gboolean is_replicated(int number, gpointer user)
     return store_get(answers->table->agent->store, path) != NULL;
 }
 
-static gboolean is_supervised(int number, gpointer user)
+static GuestAssignment get_assignment(int number, gpointer user)
 {
-    const Answers *answers = user;
+    const Agent *agent = ((const Answers *)user)->table->agent;
     g_autofree char *path = ha_guest_store_path(number);
-    return store_get(answers->table->agent->store, path) != NULL;
+    g_autoptr(json_t) managed = document_read(agent->store, path, NULL);
+    const char *node = wire_get_string(managed, "node", NULL);
+    const char *to = wire_get_string(managed, "to", "");
+    if (!node)
+        return GUEST_UNASSIGNED;
+
+    if (g_str_equal(node, agent->node))
+        return *to ? GUEST_ASSIGNED_MOVING : GUEST_ASSIGNED_HERE;
+    return g_str_equal(to, agent->node) ? GUEST_ASSIGNED_MOVING : GUEST_ASSIGNED_ELSEWHERE;
 }
 
-static gboolean may_vanish(const GuestEntry *entry, gpointer user)
+static gboolean has_just_resisted_removal(const Guest *guest)
+{
+    return guest->removal_failed &&
+           g_get_monotonic_time() < guest->removal_failed + REMOVE_AGAIN_US;
+}
+
+static gboolean is_steady(const char *native, gpointer user)
 {
     Answers *answers = user;
-    const Guest *guest = guest_table_find_by_uuid_or_path(answers->table, entry->native);
-    if (!guest)
-        return FALSE;
+    const Guest *guest = guest_table_find_by_uuid_or_path(answers->table, native);
+    if (guest && guest_state_is_stable(guest) && !has_just_resisted_removal(guest))
+        return TRUE;
 
-    const gboolean may =
-        guest->stale_since || guest_originals_will_remove(answers->table, guest);
-    answers->is_passing |= may;
-    return may;
+    answers->is_passing = TRUE;
+    return FALSE;
 }
 
 /* The machine has left the cluster, was renamed, and may have joined again with the guest. */
@@ -150,18 +163,27 @@ static json_t *parse_traits(const GuestEntry *guest, gpointer user)
     return text ? guest_driver_of(guest->kind)->parse_traits(text) : NULL;
 }
 
+static const GuestQuestions questions = {.get_work = get_work,
+                                         .is_listed = is_listed,
+                                         .is_reserved = is_reserved,
+                                         .is_replicated = is_replicated,
+                                         .get_assignment = get_assignment,
+                                         .is_steady = is_steady,
+                                         .was_this_node = was_this_node,
+                                         .has_definition = has_definition,
+                                         .hash_definition = hash_definition,
+                                         .parse_traits = parse_traits};
+
+gboolean guest_table_will_remove_original(GuestTable *table, const char *native)
+{
+    Answers answers = {.table = table};
+    const GuestFacts facts = {
+        .ledger = table->documents->ledger, .ask = &questions, .user = &answers};
+    return guest_reconcile_will_remove_original(&facts, native);
+}
+
 GArray *guest_table_reconcile(const GuestFacts *facts, gpointer table)
 {
-    static const GuestQuestions questions = {.get_work = get_work,
-                                             .is_listed = is_listed,
-                                             .is_reserved = is_reserved,
-                                             .is_replicated = is_replicated,
-                                             .is_supervised = is_supervised,
-                                             .may_vanish = may_vanish,
-                                             .was_this_node = was_this_node,
-                                             .has_definition = has_definition,
-                                             .hash_definition = hash_definition,
-                                             .parse_traits = parse_traits};
     Answers answers = {.table = table};
     GuestFacts all = *facts;
     all.ask = &questions;

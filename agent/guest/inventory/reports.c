@@ -9,7 +9,6 @@
 #include "agent/guest/inventory/listener.h"
 #include "agent/guest/inventory/missing.h"
 #include "agent/guest/inventory/query.h"
-#include "agent/guest/inventory/supervisor.h"
 #include "agent/guest/timeline/power.h"
 #include "agent/guest/timeline/record.h"
 #include "agent/history/history.h"
@@ -253,10 +252,6 @@ static void update_guest_from_summary(GuestTableDriver *driver, const GuestSumma
 {
     enum { FIRST_REPORTS_MS = 50 }; /* all guests come at once then */
     GuestTable *table = driver->table;
-    if (!g_hash_table_contains(table->reported, summary->native) &&
-        table->agent->supervisor->takes_leftover(table->agent, summary))
-        return;
-
     GuestSummary *copy = guest_summary_copy(summary);
     g_hash_table_replace(table->reported, copy->native, copy);
 

@@ -16,8 +16,6 @@ typedef struct GuestSupervisor {
     gboolean (*wants)(const Agent *agent, const Guest *guest);
     /* The local guest is a stale copy of one that now belongs to another node. */
     gboolean (*hides)(const Agent *agent, const Guest *guest);
-    /* Whether a newly found guest is a stale copy of another node's; if so, HA removes it. */
-    gboolean (*takes_leftover)(Agent *agent, const GuestSummary *summary);
     /* Fails with WIRE_ERROR_STATE unless the guest may be deleted or renamed. */
     gboolean (*lets_go)(const Agent *agent, const Guest *guest, GError **error);
     /* Checks that the rules let this node take over a failed node's guest; WIRE_ERROR_STATE. */

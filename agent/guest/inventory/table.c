@@ -6,6 +6,7 @@
 #include "agent/guest/inventory/documents_private.h"
 #include "agent/guest/inventory/guests_private.h"
 #include "agent/guest/inventory/identity.h"
+#include "agent/guest/recovery/leftover.h"
 #include "agent/guest/recovery/originals.h"
 #include "agent/guest/recovery/rivals.h"
 #include "agent/guest/recovery/site_marks.h"
@@ -134,6 +135,15 @@ static void carry_out(const ReconcileAction *action, gpointer user)
         break;
     case RECONCILE_LATE_STATE:
         check_late_state(table, action->native);
+        break;
+    case RECONCILE_REMOVE:
+        guest_leftover_remove(table, action->native, action->number);
+        break;
+    case RECONCILE_RENAME:
+        guest_originals_rename(table, action->native);
+        break;
+    case RECONCILE_UNMARK:
+        guest_originals_unmark(table, action->number);
         break;
     case RECONCILE_SURVEY:
         request_survey(table);

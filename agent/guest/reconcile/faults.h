@@ -11,6 +11,12 @@ typedef enum {
     RECONCILE_FAULT_NO_SURVEY,     /* reports are believed in the order of their arrival */
     RECONCILE_FAULT_SHARED_UUID,   /* a UUID counts even if copies have it too */
     RECONCILE_FAULT_STALE_STORE,   /* new guests are stored before the store has caught up */
+    RECONCILE_FAULT_NEVER_REMOVES, /* stale definitions stay */
+    RECONCILE_FAULT_EARLY_REMOVAL, /* they are removed before the store has caught up */
+    RECONCILE_FAULT_ANY_NAMESAKE,  /* a new container at an HA guest's path passes for one */
+    RECONCILE_FAULT_ANY_ORIGINAL,  /* so does an original that has data of its own */
+    RECONCILE_FAULT_NEVER_TAKES,   /* only a task makes an HA guest this node's */
+    RECONCILE_FAULT_NEVER_UNMARKS, /* a takeover's mark outlives its original */
 } ReconcileFault;
 
 #ifdef RECONCILE_MUTANTS

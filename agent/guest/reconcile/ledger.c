@@ -3,6 +3,7 @@
 #include "agent/store/guest_record.h"
 #include "backend/base/each.h"
 #include "backend/guest/driver.h"
+#include "backend/guest/spec/traits.h"
 
 /* ---- values ---- */
 
@@ -101,6 +102,14 @@ static void report_free(gpointer data)
     g_free(report);
 }
 
+static void mark_free(gpointer data)
+{
+    GuestOriginal *mark = data;
+    free_text(mark->uuid);
+    free_text(mark->rename);
+    g_free(mark);
+}
+
 GuestLedger *guest_ledger_new(const char *node)
 {
     const GDestroyNotify free_array = (GDestroyNotify)g_ptr_array_unref;
@@ -111,7 +120,8 @@ GuestLedger *guest_ledger_new(const char *node)
         .records = g_hash_table_new_full(NULL, NULL, NULL, record_free),
         .claims = g_hash_table_new_full(NULL, NULL, NULL, guest_claim_free),
         .local = g_hash_table_new(NULL, NULL),
-        .elsewhere = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, free_array),
+        .natives = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, free_array),
+        .marks = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, mark_free),
         .writing = g_hash_table_new(NULL, NULL),
         .refused = g_hash_table_new(NULL, NULL),
         .sent = g_hash_table_new_full(NULL, NULL, NULL, free_array)};
@@ -124,7 +134,8 @@ void guest_ledger_free(GuestLedger *ledger)
     g_hash_table_unref(ledger->records);
     g_hash_table_unref(ledger->claims);
     g_hash_table_unref(ledger->local);
-    g_hash_table_unref(ledger->elsewhere);
+    g_hash_table_unref(ledger->natives);
+    g_hash_table_unref(ledger->marks);
     g_hash_table_unref(ledger->writing);
     g_hash_table_unref(ledger->refused);
     g_hash_table_unref(ledger->sent);
@@ -137,6 +148,30 @@ void guest_ledger_free(GuestLedger *ledger)
 const LedgerRecord *guest_ledger_get_record(const GuestLedger *ledger, int number)
 {
     return g_hash_table_lookup(ledger->records, GINT_TO_POINTER(number));
+}
+
+const GPtrArray *guest_ledger_list_records(const GuestLedger *ledger, const char *native)
+{
+    return g_hash_table_lookup(ledger->natives, native);
+}
+
+const GuestOriginal *guest_ledger_find_original(const GuestLedger *ledger, const char *native)
+{
+    const GuestOriginal *mark = g_hash_table_lookup(ledger->marks, native);
+    if (!mark || !mark->shares_disks)
+        return mark;
+
+    const LedgerRecord *successor = guest_ledger_get_record(ledger, mark->successor);
+    if (successor && successor->is_local && g_str_equal(successor->entry.native, native))
+        return NULL;
+
+    const LedgerReport *seen = g_hash_table_lookup(ledger->reports, native);
+    if (!seen)
+        return mark;
+
+    const GuestEvidence marked = {.native = native, .traits.uuid = mark->uuid};
+    const GuestEvidence found = {.native = native, .traits = guest_traits(seen->traits)};
+    return guest_compare(&marked, &found) == GUEST_MATCH_OTHER ? NULL : mark;
 }
 
 static gboolean is_active(const GuestClaim *claim)
@@ -181,6 +216,68 @@ gboolean guest_ledger_is_stored(const GuestLedger *ledger, const GuestClaim *cla
     return guest_entry_equal(&record->entry, &claim->entry);
 }
 
+gboolean guest_ledger_has_stored_all(const GuestLedger *ledger)
+{
+    HASH_EACH (const GuestClaim, claim, ledger->claims)
+        if (claim->phase == CLAIM_OWNED && !guest_ledger_is_stored(ledger, claim))
+            return FALSE;
+
+    HASH_EACH (const LedgerReport, report, ledger->reports)
+        if (!report->is_judged)
+            return FALSE;
+    return TRUE;
+}
+
+gboolean guest_ledger_may_have_twin(const GuestLedger *ledger, const LedgerRecord *record)
+{
+    if (record->is_local)
+        return FALSE;
+
+    /* Unrelated containers on different nodes often have the same path. */
+    return !guest_kind_is_known_by_path(record->entry.kind) ||
+           g_str_equal(record->from, ledger->node);
+}
+
+gboolean guest_ledger_holds(const GuestLedger *ledger, const GuestEntry *guest)
+{
+    const GuestClaim *claim =
+        g_hash_table_lookup(ledger->claims, GINT_TO_POINTER(guest->number));
+    if (!claim || guest_claim_is_pending_delete(claim))
+        return FALSE;
+
+    /* A new guest may have got that number by chance, and is about to lose it. */
+    if (claim->phase == CLAIM_OWNED && !claim->revision)
+        return FALSE;
+    return g_str_equal(claim->entry.native, guest->native);
+}
+
+gboolean guest_ledger_has_namesake_record(const GuestLedger *ledger, const GuestEntry *guest)
+{
+    if (!guest_kind_is_known_by_path(guest->kind))
+        return FALSE;
+
+    const GPtrArray *records = guest_ledger_list_records(ledger, guest->native);
+    PTR_EACH (const LedgerRecord, record, records) {
+        const int number = record->entry.number;
+        if (number != guest->number &&
+            (record->is_local || guest_ledger_get_claim(ledger, number)))
+            return TRUE;
+    }
+    return FALSE;
+}
+
+gboolean guest_ledger_has_namesake(const GuestLedger *ledger, const GuestEntry *guest)
+{
+    if (!guest_kind_is_known_by_path(guest->kind))
+        return FALSE;
+
+    const LedgerReport *seen = g_hash_table_lookup(ledger->reports, guest->native);
+    const gboolean is_held = guest_ledger_holds(ledger, guest);
+    if (seen && seen->number)
+        return seen->number != guest->number || !is_held;
+    return !is_held && guest_ledger_has_namesake_record(ledger, guest);
+}
+
 /* ---- reports ---- */
 
 void guest_ledger_set_report(GuestLedger *ledger, const LedgerReport *report)
@@ -201,13 +298,59 @@ void guest_ledger_set_report(GuestLedger *ledger, const LedgerReport *report)
         copy->order = before->order;
         copy->number = before->number;
         copy->is_judged = before->is_judged && is_same_json(before->traits, report->traits);
+        copy->is_tried = before->is_tried;
+        if (copy->is_judged && g_str_equal(before->state, report->state))
+            copy->removed_for = before->removed_for;
     }
     g_hash_table_replace(ledger->reports, native, copy);
 }
 
+/* A stale definition may have been given a number of its own, which goes with it. */
+static void forget_removed_guest(GuestLedger *ledger, const LedgerReport *report)
+{
+    const GuestClaim *claim = guest_ledger_get_claim(ledger, report->number);
+    if (!claim)
+        return;
+
+    if (report->number != report->removed_for)
+        guest_ledger_delete(ledger, report->number);
+    else if (claim->phase == CLAIM_ARRIVING)
+        guest_ledger_release(ledger, report->number);
+}
+
 void guest_ledger_remove_report(GuestLedger *ledger, const char *native)
 {
+    const LedgerReport *report = g_hash_table_lookup(ledger->reports, native);
+    if (report && report->removed_for && report->number)
+        forget_removed_guest(ledger, report);
     g_hash_table_remove(ledger->reports, native);
+}
+
+void guest_ledger_fail_removal(GuestLedger *ledger, const char *native)
+{
+    LedgerReport *report = g_hash_table_lookup(ledger->reports, native);
+    if (!report)
+        return;
+
+    report->removed_for = 0;
+    report->is_tried = TRUE;
+}
+
+/* ---- marks ---- */
+
+void guest_ledger_add_mark(GuestLedger *ledger, const GuestOriginal *mark)
+{
+    char *native = g_strdup(mark->native);
+    GuestOriginal *copy = g_memdup2(mark, sizeof *mark);
+    copy->native = native;
+    copy->uuid = g_strdup(mark->uuid);
+    copy->rename = g_strdup(mark->rename);
+    g_hash_table_replace(ledger->marks, native, copy);
+}
+
+void guest_ledger_clear_marks(GuestLedger *ledger)
+{
+    g_hash_table_remove_all(ledger->marks);
 }
 
 /* ---- records ---- */
@@ -216,29 +359,24 @@ static void unindex_record(GuestLedger *ledger, LedgerRecord *record)
 {
     g_hash_table_remove(ledger->local, GINT_TO_POINTER(record->entry.number));
 
-    GPtrArray *others = g_hash_table_lookup(ledger->elsewhere, record->entry.native);
-    if (others && g_ptr_array_remove(others, record) && others->len == 0)
-        g_hash_table_remove(ledger->elsewhere, record->entry.native);
+    GPtrArray *records = g_hash_table_lookup(ledger->natives, record->entry.native);
+    g_ptr_array_remove(records, record);
+    if (records->len == 0)
+        g_hash_table_remove(ledger->natives, record->entry.native);
 }
 
 static void index_record(GuestLedger *ledger, LedgerRecord *record)
 {
     const GuestEntry *entry = &record->entry;
-    if (record->is_local) {
+    if (record->is_local)
         g_hash_table_insert(ledger->local, GINT_TO_POINTER(entry->number), record);
-        return;
-    }
 
-    /* Unrelated containers on different nodes often have the same path. */
-    if (guest_kind_is_known_by_path(entry->kind) && !g_str_equal(record->from, ledger->node))
-        return;
-
-    GPtrArray *others = g_hash_table_lookup(ledger->elsewhere, entry->native);
-    if (!others) {
-        others = g_ptr_array_new();
-        g_hash_table_insert(ledger->elsewhere, g_strdup(entry->native), others);
+    GPtrArray *records = g_hash_table_lookup(ledger->natives, entry->native);
+    if (!records) {
+        records = g_ptr_array_new();
+        g_hash_table_insert(ledger->natives, g_strdup(entry->native), records);
     }
-    g_ptr_array_add(others, record);
+    g_ptr_array_add(records, record);
 }
 
 /* Whether a transaction of this process, finished or not, may have stored this entry. */
@@ -278,6 +416,8 @@ void guest_ledger_set_record(GuestLedger *ledger, int number, const LedgerRecord
     copy->node = g_strdup(record->node);
     copy->from = g_strdup(record->from);
     copy->is_own_write = record->is_local && was_sent(ledger, &record->entry);
+    (void)guest_state_from_name(record->entry.state, &copy->state);
+    g_snprintf(copy->id, sizeof copy->id, "%s/%d", guest_kind_name(record->entry.kind), number);
     g_hash_table_insert(ledger->records, GINT_TO_POINTER(number), copy);
     index_record(ledger, copy);
 
@@ -336,6 +476,20 @@ static void set_phase(GuestLedger *ledger, GuestClaim *claim, ClaimPhase phase)
 {
     claim->phase = phase;
     g_hash_table_remove(ledger->refused, GINT_TO_POINTER(claim->entry.number));
+}
+
+void guest_ledger_recall_held(GuestLedger *ledger, int number, const char *native)
+{
+    if (g_hash_table_contains(ledger->claims, GINT_TO_POINTER(number)))
+        return;
+
+    g_autofree char *name = g_path_get_basename(native);
+    const GuestEntry entry = {.number = number,
+                              .kind = GUEST_KIND_CT,
+                              .native = native,
+                              .name = name,
+                              .state = guest_state_name(GUEST_STATE_STOPPED)};
+    guest_ledger_set_claim(ledger, &(GuestClaim){.entry = entry, .phase = CLAIM_DEPARTED});
 }
 
 gboolean guest_ledger_expect_arrival(GuestLedger *ledger, const GuestEntry *entry)

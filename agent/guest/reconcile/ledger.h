@@ -3,6 +3,7 @@
  *   report   a guest that libvirt or LXC has here, by its native identifier (UUID or path)
  *   record   the document guest/NUMBER in the cluster's store, of any node
  *   claim    what this node holds to be true of a number, and wants its record to say
+ *   mark     left by a recovery: another guest has succeeded the one with this identifier here
  *
  * guest_reconcile() matches reports with claims, and asks for a transaction wherever a claim
  * differs from its record. The functions here only update the tables, and do no I/O. The ledger
@@ -29,9 +30,13 @@ typedef struct {
     GuestEntry entry;
     const char *node, *from; /* "" if it has none */
     guint64 revision;
-    double created;        /* seconds since 1970, or 0 */
-    gboolean is_local;     /* this node's, perhaps under an earlier name */
-    gboolean is_own_write; /* set by the ledger: this process wrote it */
+    double created;    /* seconds since 1970, or 0 */
+    gboolean is_local; /* this node's, perhaps under an earlier name */
+
+    /* Set by the ledger. */
+    gboolean is_own_write; /* this process wrote it */
+    GuestState state;      /* entry.state, parsed */
+    char id[16];           /* vm/100 */
 } LedgerRecord;
 
 /* A guest as its driver last reported it. */
@@ -47,6 +52,8 @@ typedef struct {
     gboolean is_judged;    /* it got that number with these traits */
     gboolean is_news;      /* it has not been listed since this report */
     gboolean is_dismissed; /* it was deleted, which the driver has yet to notice */
+    int removed_for;       /* it is being removed as a stale definition of this guest; or 0 */
+    gboolean is_tried;     /* a removal has failed, or a rename was asked for */
 } LedgerReport;
 
 typedef enum {
@@ -65,7 +72,6 @@ typedef struct {
     ClaimPhase phase;
     guint64 revision;      /* of its record when last compared; 0: it has none yet */
     json_t *stored_traits; /* from the stored definition, if never seen here */
-    int replaced;          /* the number of the guest that had its path, or 0 */
     int twin;              /* the number of the same guest on another node, or 0 */
     gboolean is_present;   /* a report has its number */
     gboolean was_absent;   /* its guest was seen to go */
@@ -75,14 +81,25 @@ typedef struct {
     gboolean must_write;   /* even if the record is equal */
 } GuestClaim;
 
+/* A guest of this node that was recovered elsewhere, by its mark: see recovery/originals.h. */
+typedef struct {
+    const char *native;
+    GuestKind kind;
+    int number;                /* its own, or 0 if the successor has taken that over */
+    int successor;             /* its number */
+    gboolean shares_disks;     /* with the successor, which took them over */
+    guint64 definition;        /* the hash of the one taken over; 0: it has data of its own */
+    const char *uuid, *rename; /* each may be NULL */
+} GuestOriginal;
+
 typedef struct {
     char *node;
     GHashTable *reports; /* native -> LedgerReport */
     GHashTable *records; /* number -> LedgerRecord */
     GHashTable *claims;  /* number -> GuestClaim */
     GHashTable *local;   /* number -> LedgerRecord (borrowed), if it is_local */
-    GHashTable
-        *elsewhere; /* native -> GPtrArray of the LedgerRecords that may have a twin here */
+    GHashTable *natives; /* native -> GPtrArray of the LedgerRecords (borrowed) that have it */
+    GHashTable *marks;   /* native -> GuestOriginal */
     GHashTable *writing; /* numbers with a transaction under way */
     GHashTable *refused; /* numbers whose last transaction the store could not take */
     GHashTable *sent;    /* number -> GPtrArray of the GuestClaims that may yet be stored */
@@ -106,12 +123,28 @@ gboolean guest_claim_is_tentative(const GuestClaim *claim);
 /* ---- reading; each returns NULL if there is none ---- */
 
 const LedgerRecord *guest_ledger_get_record(const GuestLedger *ledger, int number);
+const GPtrArray *guest_ledger_list_records(const GuestLedger *ledger, const char *native);
+/* Leaves out a mark whose guest has come back, or whose path another container has got. */
+const GuestOriginal *guest_ledger_find_original(const GuestLedger *ledger, const char *native);
 /* These two leave out the claims of guests that have departed, or are pending deletion. */
 GuestClaim *guest_ledger_get_claim(const GuestLedger *ledger, int number);
 GuestClaim *guest_ledger_find_claim(const GuestLedger *ledger, const char *native);
 gboolean guest_ledger_number_is_free(const GuestLedger *ledger, int number);
 /* Whether the store has the claim as it is, and under this node. */
 gboolean guest_ledger_is_stored(const GuestLedger *ledger, const GuestClaim *claim);
+/* Whether that holds for every guest that this node has, and every report has its number. */
+gboolean guest_ledger_has_stored_all(const GuestLedger *ledger);
+/* Whether the record is another node's, and its guest may be defined here too. */
+gboolean guest_ledger_may_have_twin(const GuestLedger *ledger, const LedgerRecord *record);
+
+/* Containers of different nodes often have the same path, so an HA guest is known by its
+ * number. These read only number, kind and native. */
+
+/* Whether that identifier has the guest's number here, even if the guest has departed. */
+gboolean guest_ledger_holds(const GuestLedger *ledger, const GuestEntry *guest);
+/* Whether another container has the guest's path here; the second goes by the records alone. */
+gboolean guest_ledger_has_namesake(const GuestLedger *ledger, const GuestEntry *guest);
+gboolean guest_ledger_has_namesake_record(const GuestLedger *ledger, const GuestEntry *guest);
 
 /* ---- from the drivers and the store ---- */
 
@@ -119,6 +152,13 @@ void guest_ledger_set_report(GuestLedger *ledger, const LedgerReport *report);
 void guest_ledger_remove_report(GuestLedger *ledger, const char *native);
 /* record is NULL if it was deleted. */
 void guest_ledger_set_record(GuestLedger *ledger, int number, const LedgerRecord *record);
+/* Replaces the mark with the same native identifier. */
+void guest_ledger_add_mark(GuestLedger *ledger, const GuestOriginal *mark);
+void guest_ledger_clear_marks(GuestLedger *ledger);
+/* An earlier process held this container's path under that number: see ha/guest_list.h. */
+void guest_ledger_recall_held(GuestLedger *ledger, int number, const char *native);
+/* A RECONCILE_REMOVE that succeeds ends with the driver's report. */
+void guest_ledger_fail_removal(GuestLedger *ledger, const char *native);
 
 /* A transaction that is refused, for another reason than a conflict, may still take effect. It
  * is repeated when the claim changes, or after guest_ledger_retry(). */

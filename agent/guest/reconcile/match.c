@@ -274,8 +274,11 @@ static Bond find_bond_elsewhere(const Matching *matching, const Pair *pair,
 
     if (reconcile_has_fault(RECONCILE_FAULT_NO_MOVES))
         return BOND_NONE;
-    if (claim->phase == CLAIM_DEPARTED ||
-        facts->ask->is_supervised(claim->entry.number, facts->user))
+    if (claim->phase == CLAIM_DEPARTED)
+        return BOND_NONE;
+
+    /* Every node's keeper knows an HA guest by its path. */
+    if (facts->ask->get_assignment(claim->entry.number, facts->user) != GUEST_UNASSIGNED)
         return BOND_NONE;
     if (guest_traits_share_directory(last, seen))
         return BOND_MOVED;

@@ -59,26 +59,36 @@ gboolean pass_was_never_stored(const Pass *pass, const GuestClaim *claim)
 }
 
 /* Containers that only share a UUID are copies, so their definitions must be equal. */
-int pass_find_twin(const Pass *pass, const LedgerReport *seen, int except)
+gboolean pass_is_twin(const Pass *pass, const LedgerReport *seen, const LedgerRecord *record)
 {
     const GuestFacts *facts = pass->facts;
-    const GPtrArray *others = g_hash_table_lookup(facts->ledger->elsewhere, seen->native);
+    if (!guest_ledger_may_have_twin(facts->ledger, record))
+        return FALSE;
+
+    GuestEvidence there = {.native = record->entry.native};
+    if (guest_kind_is_known_by_path(seen->kind))
+        there.definition = facts->ask->hash_definition(record->entry.number, facts->user);
+
+    const GuestEvidence here = {.native = seen->native, .definition = seen->definition};
+    return guest_compare(&there, &here) == GUEST_MATCH_SAME;
+}
+
+int pass_find_twin(const Pass *pass, const LedgerReport *seen, int except)
+{
+    const GPtrArray *records = guest_ledger_list_records(pass->facts->ledger, seen->native);
 
     int twin = 0;
-    PTR_EACH (const LedgerRecord, other, others) {
-        const int number = other->entry.number;
-        if (number == except)
+    PTR_EACH (const LedgerRecord, other, records) {
+        if (other->entry.number == except || !pass_is_twin(pass, seen, other))
             continue;
-
-        GuestEvidence there = {.native = other->entry.native};
-        if (guest_kind_is_known_by_path(seen->kind))
-            there.definition = facts->ask->hash_definition(number, facts->user);
-
-        const GuestEvidence here = {.native = seen->native, .definition = seen->definition};
-        if (guest_compare(&there, &here) != GUEST_MATCH_SAME)
-            continue;
-        if (!twin || !g_str_equal(other->entry.state, guest_state_name(GUEST_STATE_STOPPED)))
-            twin = number;
+        if (!twin || other->state != GUEST_STATE_STOPPED)
+            twin = other->entry.number;
     }
     return twin;
+}
+
+void pass_add_action(GArray *actions, ReconcileVerb verb, int number, const char *native)
+{
+    const ReconcileAction action = {.verb = verb, .number = number, .native = g_strdup(native)};
+    g_array_append_val(actions, action);
 }

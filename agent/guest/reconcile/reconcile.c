@@ -14,7 +14,17 @@ static gboolean has_local_record(const PassClaim *claim)
     return claim->record && claim->record->is_local;
 }
 
-/* A definition that stays behind when its guest moves becomes a guest of its own. */
+static gboolean is_under_ha(const Pass *pass, const PassClaim *claim)
+{
+    const GuestEntry *entry = &claim->claim.entry;
+    if (!claim->record || !g_str_equal(claim->record->entry.native, entry->native))
+        return FALSE;
+    return pass->facts->ask->get_assignment(entry->number, pass->facts->user) !=
+           GUEST_UNASSIGNED;
+}
+
+/* A definition that stays behind when its guest moves keeps the number until it is removed. If
+ * it is not to be removed, it becomes a guest of its own. */
 static void judge_departed(Pass *pass, PassClaim *claim)
 {
     const GuestFacts *facts = pass->facts;
@@ -24,10 +34,11 @@ static void judge_departed(Pass *pass, PassClaim *claim)
         return;
     }
 
-    if (pass_get_work(pass, &claim->claim) != GUEST_WORK_NONE)
+    if (!facts->is_current || pass_get_work(pass, &claim->claim) != GUEST_WORK_NONE)
         return;
-    if (facts->ask->is_supervised(entry->number, facts->user) ||
-        facts->ask->may_vanish(entry, facts->user))
+    if (is_under_ha(pass, claim) || guest_reconcile_will_remove_original(facts, entry->native))
+        return;
+    if (!facts->ask->is_steady(entry->native, facts->user))
         return;
 
     claim->is_dropped = TRUE;
@@ -134,7 +145,7 @@ static PassClaim *find_occupant(const Pass *pass, const GuestClaim *claim)
 }
 
 /* Its records stay, since the guest may come back, unless another has taken its place. */
-static void judge_vanished(Pass *pass, PassClaim *claim, PassClaim *occupant)
+static void judge_vanished(Pass *pass, PassClaim *claim)
 {
     const GuestFacts *facts = pass->facts;
     GuestClaim *next = &claim->claim;
@@ -144,9 +155,9 @@ static void judge_vanished(Pass *pass, PassClaim *claim, PassClaim *occupant)
     }
 
     /* An arrival may yet be called off. */
+    const PassClaim *occupant = find_occupant(pass, next);
     const gboolean is_displaced = occupant && occupant->claim.phase == CLAIM_OWNED;
     if (is_displaced && !facts->ask->is_replicated(next->entry.number, facts->user)) {
-        occupant->claim.replaced = next->entry.number;
         if (next->is_untried && !facts->is_current)
             return;
         if (pass_require_survey(pass, next->entry.kind))
@@ -175,18 +186,15 @@ static void judge_absent(Pass *pass, PassClaim *claim)
     if (facts->is_surveyed && facts->is_current)
         next->is_untried = FALSE;
 
+    if (!facts->ask->is_listed(next->entry.kind, facts->user))
+        return;
     if (next->phase == CLAIM_DEPARTED) {
         claim->is_dropped = !has_local_record(claim);
         return;
     }
-    if (!facts->ask->is_listed(next->entry.kind, facts->user))
-        return;
 
-    PassClaim *occupant = find_occupant(pass, next);
     if (next->phase == CLAIM_OWNED && pass_get_work(pass, next) == GUEST_WORK_NONE)
-        judge_vanished(pass, claim, occupant);
-    if (occupant && next->phase == CLAIM_REPLACED)
-        occupant->claim.replaced = next->entry.number;
+        judge_vanished(pass, claim);
 }
 
 /* ---- the actions ---- */
@@ -196,12 +204,6 @@ static void action_clear(gpointer data)
     ReconcileAction *action = data;
     g_free(action->native);
     guest_claim_free(action->claim);
-}
-
-static void add_action(GArray *actions, ReconcileVerb verb, int number, const char *native)
-{
-    const ReconcileAction action = {.verb = verb, .number = number, .native = g_strdup(native)};
-    g_array_append_val(actions, action);
 }
 
 static void add_claim_action(GArray *actions, ReconcileVerb verb, const GuestClaim *claim)
@@ -215,7 +217,7 @@ static gboolean has_changed(const GuestClaim *before, const GuestClaim *now)
 {
     if (!before || before->phase != now->phase || before->revision != now->revision)
         return TRUE;
-    if (before->replaced != now->replaced || before->twin != now->twin)
+    if (before->twin != now->twin)
         return TRUE;
     if (before->is_present != now->is_present || before->was_absent != now->was_absent)
         return TRUE;
@@ -262,7 +264,7 @@ static void list_claim_actions(Pass *pass, PassClaim *claim, int *room, GArray *
     if (next->phase == CLAIM_REPLACED && (!before || before->phase != CLAIM_REPLACED))
         add_claim_action(actions, RECONCILE_REPLACED, next);
     if (claim->has_late_state && claim->report)
-        add_action(actions, RECONCILE_LATE_STATE, next->entry.number, next->entry.native);
+        pass_add_action(actions, RECONCILE_LATE_STATE, next->entry.number, next->entry.native);
 
     if (!needs_transaction(pass, claim) || g_hash_table_contains(ledger->writing, key))
         return;
@@ -281,22 +283,22 @@ static void list_report_actions(const Pass *pass, const PassReport *report, GArr
     if (!report->claim) {
         const PassClaim *before = pass_get_claim(pass, seen->number);
         if (seen->number && (!before || !before->is_waiting))
-            add_action(actions, RECONCILE_UNLIST, seen->number, seen->native);
+            pass_add_action(actions, RECONCILE_UNLIST, seen->number, seen->native);
         return;
     }
 
     const int number = report->claim->claim.entry.number;
     if (seen->number && seen->number != number) {
         if (seen->is_judged)
-            add_action(actions, RECONCILE_RENUMBER, number, seen->native);
+            pass_add_action(actions, RECONCILE_RENUMBER, number, seen->native);
         else
-            add_action(actions, RECONCILE_UNLIST, seen->number, seen->native);
+            pass_add_action(actions, RECONCILE_UNLIST, seen->number, seen->native);
     }
 
     if (report->is_new)
-        add_action(actions, RECONCILE_ADD, number, seen->native);
+        pass_add_action(actions, RECONCILE_ADD, number, seen->native);
     else if (seen->is_news || report->is_rejudged)
-        add_action(actions, RECONCILE_LIST, number, seen->native);
+        pass_add_action(actions, RECONCILE_LIST, number, seen->native);
 }
 
 static gint compare_actions(gconstpointer a, gconstpointer b)
@@ -316,7 +318,7 @@ static GArray *list_actions(Pass *pass)
     HASH_EACH (const GuestClaim, before, ledger->claims) {
         const PassClaim *claim = pass_get_claim(pass, before->entry.number);
         if (!claim || claim->is_dropped)
-            add_action(actions, RECONCILE_DROP, before->entry.number, NULL);
+            pass_add_action(actions, RECONCILE_DROP, before->entry.number, NULL);
     }
 
     int room = TRANSACTIONS_MAX - (int)g_hash_table_size(ledger->writing);
@@ -326,8 +328,9 @@ static GArray *list_actions(Pass *pass)
 
     ARRAY_EACH (const PassReport, report, pass->reports)
         list_report_actions(pass, report, actions);
+    pass_list_failover_actions(pass, actions);
     if (pass->needs_survey)
-        add_action(actions, RECONCILE_SURVEY, 0, NULL);
+        pass_add_action(actions, RECONCILE_SURVEY, 0, NULL);
 
     g_array_sort(actions, compare_actions);
     return actions;
@@ -350,6 +353,9 @@ GArray *guest_reconcile(const GuestFacts *facts)
 
     pass_review_claims(&pass);
     pass_match_reports(&pass);
+    ARRAY_EACH (PassReport, report, reports)
+        if (!report->claim && !report->is_waiting)
+            pass_match_ha_guest(&pass, report);
 
     HASH_EACH (PassClaim, claim, claims)
         if (claim->report)
@@ -366,9 +372,13 @@ GArray *guest_reconcile(const GuestFacts *facts)
     return list_actions(&pass);
 }
 
-static void list_report_as(GuestLedger *ledger, const char *native, int number)
+static LedgerReport *get_report(GuestLedger *ledger, const ReconcileAction *action)
 {
-    LedgerReport *report = g_hash_table_lookup(ledger->reports, native);
+    return g_hash_table_lookup(ledger->reports, action->native);
+}
+
+static void list_report_as(LedgerReport *report, int number)
+{
     report->number = number;
     report->is_judged = number != 0;
     report->is_news = number == 0;
@@ -389,11 +399,17 @@ void guest_reconcile_apply(GuestLedger *ledger, const GArray *actions)
             guest_ledger_begin_transaction(ledger, action->claim);
             break;
         case RECONCILE_UNLIST:
-            list_report_as(ledger, action->native, 0);
+            list_report_as(get_report(ledger, action), 0);
             break;
         case RECONCILE_LIST:
         case RECONCILE_ADD:
-            list_report_as(ledger, action->native, action->number);
+            list_report_as(get_report(ledger, action), action->number);
+            break;
+        case RECONCILE_REMOVE:
+            get_report(ledger, action)->removed_for = action->number;
+            break;
+        case RECONCILE_RENAME:
+            get_report(ledger, action)->is_tried = TRUE;
             break;
         default:
             break;

@@ -6,6 +6,7 @@
  *
  *    review.c     compares each claim with its record: whose is the number?
  *    match.c      pairs the reports with the claims: who is that guest?
+ *    failover.c   follows HA and recoveries: what has come here, and what was left behind?
  *    reconcile.c  numbers new guests, judges absent ones, and lists the actions
  *
  * A driver reports one container at a time, so a rename can look like a copy, and a swap like
@@ -21,6 +22,14 @@ typedef enum {
     GUEST_WORK_BRINGS,    /* it defines the guest on this node: a migration or a takeover */
 } GuestWork;
 
+/* Where HA has a guest. */
+typedef enum {
+    GUEST_UNASSIGNED, /* it is not under HA */
+    GUEST_ASSIGNED_HERE,
+    GUEST_ASSIGNED_MOVING, /* it migrates from or to this node */
+    GUEST_ASSIGNED_ELSEWHERE,
+} GuestAssignment;
+
 /* Facts that are too costly to gather for every guest. These functions only read. */
 typedef struct {
     GuestWork (*get_work)(const GuestEntry *guest, gpointer user);
@@ -30,10 +39,9 @@ typedef struct {
      */
     gboolean (*is_reserved)(int number, gpointer user);
     gboolean (*is_replicated)(int number, gpointer user);
-    /* Whether HA has the guest. It fixes the path, and removes stale definitions itself. */
-    gboolean (*is_supervised)(int number, gpointer user);
-    /* Whether a departed guest's local definition is about to go, or may have gone unseen. */
-    gboolean (*may_vanish)(const GuestEntry *guest, gpointer user);
+    GuestAssignment (*get_assignment)(int number, gpointer user);
+    /* FALSE while the last report may be out of date, and briefly after a failed removal. */
+    gboolean (*is_steady)(const char *native, gpointer user);
     /* Whether this machine wrote the guest's record, when it had the name `node`. */
     gboolean (*was_this_node)(const GuestEntry *guest, const char *node, gpointer user);
     gboolean (*has_definition)(int number, gpointer user);
@@ -66,6 +74,9 @@ typedef enum {
     RECONCILE_ADD,        /* likewise, and the guest is new */
     RECONCILE_REPLACED,   /* tell that another guest has taken the place of `claim` */
     RECONCILE_LATE_STATE, /* an earlier process has stored another state for `native` */
+    RECONCILE_REMOVE,     /* remove `native`, a stale definition of the guest `number` */
+    RECONCILE_RENAME,     /* give the original `number`, at `native`, the name in its mark */
+    RECONCILE_UNMARK,     /* delete this node's mark from the successor `number` */
     RECONCILE_SURVEY,     /* have the containers surveyed */
 } ReconcileVerb;
 
@@ -80,3 +91,5 @@ typedef struct {
 GArray *guest_reconcile(const GuestFacts *facts);
 /* Notes the actions in the ledger. The caller then carries them out. */
 void guest_reconcile_apply(GuestLedger *ledger, const GArray *actions);
+/* Whether the original is only a stale definition, which goes as soon as it is at rest. */
+gboolean guest_reconcile_will_remove_original(const GuestFacts *facts, const char *native);

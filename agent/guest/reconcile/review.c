@@ -37,6 +37,15 @@ static void give_up_number(Pass *pass, const GuestClaim *claim)
         g_ptr_array_add(pass->unnumbered, (gpointer)(gintptr)claim);
 }
 
+static void continue_record(GuestClaim *arrival, const LedgerRecord *record)
+{
+    arrival->revision = record->revision;
+    if (record->entry.identity)
+        arrival->entry.identity = record->entry.identity;
+    if (!arrival->entry.last_seen)
+        arrival->entry.last_seen = record->entry.last_seen;
+}
+
 static void review_arrival(Pass *pass, const GuestClaim *claim, const LedgerRecord *record)
 {
     const gboolean is_its_record =
@@ -47,14 +56,8 @@ static void review_arrival(Pass *pass, const GuestClaim *claim, const LedgerReco
 
     PassClaim *next = pass_add_claim(pass, claim);
     next->is_contested = is_contested;
-    if (!is_its_record)
-        return;
-
-    next->claim.revision = record->revision;
-    if (record->entry.identity)
-        next->claim.entry.identity = record->entry.identity;
-    if (!claim->entry.last_seen)
-        next->claim.entry.last_seen = record->entry.last_seen;
+    if (is_its_record)
+        continue_record(&next->claim, record);
 }
 
 static void review_without_record(Pass *pass, const GuestClaim *claim)
@@ -176,4 +179,12 @@ void pass_review_claims(Pass *pass)
     HASH_EACH (const LedgerRecord, record, ledger->local)
         if (!pass_get_claim(pass, record->entry.number))
             load_record(pass, record);
+
+    HASH_EACH (PassClaim, claim, pass->claims) {
+        if (!pass_takes_ha_guest(pass, claim))
+            continue;
+
+        claim->claim.phase = CLAIM_TAKING;
+        continue_record(&claim->claim, claim->record);
+    }
 }

@@ -3,11 +3,8 @@
  */
 #pragma once
 
-#include "agent/agent.h"
-#include "backend/wire/vocabulary.h"
+#include "agent/guest/inventory/guests.h"
 
-/* number: the guest's on its new node. The result that done() gets is not NULL if the
- * definition is gone, and must not be freed. A guest that runs is left alone, without an error.
- */
-void guest_leftover_remove(Agent *agent, GuestKind kind, const char *native, int number,
-                           WorkerDone done, gpointer user);
+/* Carries out RECONCILE_REMOVE in a worker, and tells the ledger if that fails. number: the
+ * guest's on its new node. A guest that turns out to run is left alone. */
+void guest_leftover_remove(GuestTable *table, const char *native, int number);

@@ -7,8 +7,9 @@
  *    "left_on": {NODE: TakeMark}     on the successor, if it took over the original's disks
  *
  * While both guests exist, the original does not start by itself (start_gate.h) and has an
- * alarm (inventory/duplicates.c). One that is only a stale definition is removed, and one whose
- * name has passed to its successor is renamed. HA and replication handle their own guests. */
+ * alarm (inventory/duplicates.c). This module writes the marks of takeovers, and reads all
+ * marks into the ledger. From them guest_reconcile() decides to remove an original that is only
+ * a stale definition, and to rename one whose name has passed to its successor. */
 #pragma once
 
 #include "agent/guest/inventory/guests.h"
@@ -25,14 +26,6 @@ WIRE_STRUCT(RestoreMark, restore_mark, RESTORE_MARK)
 #define TAKE_MARK(X) X(STRING, native) X(STRING, digest) X(STRING, uuid)
 WIRE_STRUCT(TakeMark, take_mark, TAKE_MARK)
 
-typedef struct {
-    char *native;
-    GuestKind kind;
-    int successor;                /* its number */
-    gboolean shares_disks;        /* with the successor */
-    char *digest, *rename, *uuid; /* from the mark; each may be NULL */
-} GuestOriginal;
-
 typedef struct GuestOriginals GuestOriginals;
 
 /* Called for a guest that may have become an original, or ceased to be one. */
@@ -40,9 +33,7 @@ typedef void (*GuestOriginalChanged)(GuestTable *table, const char *native);
 GuestOriginals *guest_originals_new(GuestTable *table, GuestOriginalChanged changed);
 void guest_originals_free(GuestOriginals *originals);
 
-/* Return the GuestOriginals by native identifier, and one of them or NULL. They follow from the
- * store alone, and are borrowed until it changes. */
-GHashTable *guest_originals_get_all(const GuestTable *table);
+/* Returns NULL if the guest is no original. It is borrowed until the store changes. */
 const GuestOriginal *guest_originals_find(const GuestTable *table, const Guest *guest);
 /* Returns the guest's successor as guest_documents_find() does, or NULL if it is no original.
  */
@@ -50,8 +41,10 @@ json_t *guest_originals_find_successor(const GuestTable *table, const Guest *gue
 /* Fails with WIRE_ERROR_STATE for an original, and says how to decide between the two. */
 gboolean guest_originals_check_not_held(const GuestTable *table, const Guest *guest,
                                         GError **error);
-/* Whether the guest is a stale definition that is about to be removed. */
-gboolean guest_originals_will_remove(const GuestTable *table, const Guest *guest);
+
+/* Carry out RECONCILE_RENAME and RECONCILE_UNMARK. */
+void guest_originals_rename(GuestTable *table, const char *native);
+void guest_originals_unmark(GuestTable *table, int successor);
 
 /* Whether a guest of any node has a RestoreMark whose successor still exists. */
 gboolean guest_originals_has_restored_copy(const GuestTable *table, int number);

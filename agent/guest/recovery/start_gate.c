@@ -227,7 +227,7 @@ static GHashTable *list_held_for_sites(const StartGate *gate)
 
 static void update_held_list(StartGate *gate)
 {
-    GHashTable *originals = guest_originals_get_all(gate->table);
+    const GuestLedger *ledger = guest_table_get_ledger(gate->table);
     g_autoptr(GHashTable) for_sites = list_held_for_sites(gate);
 
     HASH_EACH (const char, native, for_sites)
@@ -236,15 +236,15 @@ static void update_held_list(StartGate *gate)
     HASH_EACH (const char, native, gate->held) {
         if (g_hash_table_contains(for_sites, native))
             continue;
-        if (g_hash_table_contains(originals, native) && !is_running(gate, native))
+        if (guest_ledger_find_original(ledger, native) && !is_running(gate, native))
             continue;
         HASH_REMOVE(native);
         gate->held_changed = TRUE;
     }
 
-    HASH_EACH (const GuestOriginal, original, originals)
-        if (!is_in_use(gate, original->native))
-            gate->held_changed |= g_hash_table_add(gate->held, g_strdup(original->native));
+    HASH_EACH (const GuestOriginal, mark, ledger->marks)
+        if (guest_ledger_find_original(ledger, mark->native) && !is_in_use(gate, mark->native))
+            gate->held_changed |= g_hash_table_add(gate->held, g_strdup(mark->native));
 }
 
 void start_gate_update_site_holds(GuestTable *table)

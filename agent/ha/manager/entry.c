@@ -1,8 +1,8 @@
 /* Questions about the manager's entries and the keeper's last reply. Nothing here changes them.
  */
-#include "agent/guest/inventory/identity.h"
 #include "agent/ha/keeper_protocol.h"
 #include "agent/ha/manager/private.h"
+#include "backend/base/error.h"
 
 enum { STRAY_AFTER = 1 /* seconds */ };
 
@@ -34,22 +34,34 @@ gboolean ha_entry_native_is_unique(const HaEntry *entry)
     return guest_driver_of(entry->document->kind)->native_is_unique;
 }
 
+static GuestEntry identify(const HaEntry *entry)
+{
+    const HaGuestDocument *document = entry->document;
+    return (GuestEntry){
+        .number = document->number, .kind = document->kind, .native = document->native};
+}
+
+gboolean ha_entry_is_held(const HaEntry *entry)
+{
+    const GuestEntry guest = identify(entry);
+    return guest_ledger_holds(guest_table_get_ledger(entry->manager->agent->guests), &guest);
+}
+
 gboolean ha_entry_has_local_name_conflict(const HaEntry *entry)
 {
-    const Agent *agent = entry->manager->agent;
-    if (ha_entry_native_is_unique(entry))
-        return FALSE;
+    const GuestEntry guest = identify(entry);
+    return guest_ledger_has_namesake(guest_table_get_ledger(entry->manager->agent->guests),
+                                     &guest);
+}
 
-    const Guest *guest =
-        guest_table_find_by_uuid_or_path(agent->guests, entry->document->native);
-    if (guest && guest_identity_has_replaced(agent->guests, guest, entry->document->number))
+gboolean ha_manager_check_no_name_conflict(const HaManager *manager, int number, GError **error)
+{
+    const HaEntry *entry = ha_manager_find_guest_entry(manager, number);
+    if (!entry || !ha_entry_has_local_name_conflict(entry))
         return TRUE;
-    if (entry->copy.is_held)
-        return FALSE;
-
-    return (guest && guest->number != entry->document->number) ||
-           ha_owners_find_namesake(entry->manager->owners, entry->document->number,
-                                   entry->document->kind, entry->document->native, agent->node);
+    return wire_fail(error, WIRE_ERROR_STATE,
+                     "%s can't start on %s, which has another guest named %s: rename that one",
+                     entry->document->id, manager->agent->node, entry->document->name);
 }
 
 /* Looks the guest up by native identifier: its number may be another guest's until this node
@@ -71,8 +83,8 @@ gboolean ha_entry_has_leftover_processes(const HaEntry *entry)
 
 gboolean ha_entry_runs_on_wrong_node(const HaEntry *entry)
 {
-    return entry->copy.astray && !ha_entry_is_local_or_incoming(entry) &&
-           ha_clock_now() > entry->copy.astray + STRAY_AFTER * G_TIME_SPAN_SECOND;
+    return entry->stray.since && !ha_entry_is_local_or_incoming(entry) &&
+           ha_clock_now() > entry->stray.since + STRAY_AFTER * G_TIME_SPAN_SECOND;
 }
 
 HaEntry *ha_manager_find_guest_entry(const HaManager *manager, int number)

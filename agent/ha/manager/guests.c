@@ -41,6 +41,51 @@ gboolean ha_manager_has_guest(const HaManager *manager, const Guest *guest)
     return ha_manager_find_guest_entry(manager, guest->number) != NULL;
 }
 
+static HaListing choose_listing(const HaEntry *entry)
+{
+    if (ha_entry_has_local_name_conflict(entry))
+        return HA_UNLISTED;
+    if (ha_entry_native_is_unique(entry) || !ha_entry_is_held(entry))
+        return HA_LISTED;
+    return HA_LISTED_AS_HELD;
+}
+
+static void write_guest_list(HaManager *manager)
+{
+    g_autoptr(GPtrArray) lines = g_ptr_array_new_with_free_func(g_free);
+    HASH_EACH (const HaEntry, entry, manager->entries) {
+        const HaGuestDocument *document = entry->document;
+        if (entry->listing != HA_UNLISTED)
+            g_ptr_array_add(lines, g_strdup(document->native));
+        if (entry->listing == HA_LISTED_AS_HELD)
+            g_ptr_array_add(lines,
+                            ha_guest_list_format_held(document->number, document->native));
+    }
+
+    /* Keep listing a guest that may still have a local copy. It may have failed over and been
+     * removed from HA while this node was down, and its old definition must not start. */
+    g_auto(GStrv) before = ha_guest_list_get_saved_entries(manager->roll);
+    for (char **native = before; *native; native++)
+        if (guest_table_may_have_duplicate(manager->agent->guests, *native) &&
+            !ha_owners_has_managed(manager->owners, *native))
+            g_ptr_array_add(lines, g_strdup(*native));
+
+    ha_guest_list_replace(manager->roll, lines);
+    manager->is_other = FALSE;
+}
+
+void ha_manager_update_guest_list(HaManager *manager)
+{
+    HASH_EACH (HaEntry, entry, manager->entries) {
+        const HaListing listing = choose_listing(entry);
+        manager->is_other |= entry->listing != listing;
+        entry->listing = listing;
+    }
+
+    if (manager->is_other && ha_store_is_current(manager->agent))
+        write_guest_list(manager);
+}
+
 void ha_entry_shut_down_guest(const HaEntry *entry, RequestDone done, gpointer user)
 {
     request_dispatch_as_agent(entry->manager->agent, "ha", "guest.shutdown",

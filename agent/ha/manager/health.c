@@ -93,7 +93,7 @@ HaHealth ha_health_assess(const HaEntry *entry, const HaView *view)
 {
     const HaManager *manager = entry->manager;
     const HaGuestDocument *document = entry->document;
-    const HaOwner *owner = ha_owners_find(entry->manager->owners, entry->document->number);
+    const LedgerRecord *owner = ha_owners_find(entry->manager->owners, entry->document->number);
     const HaGuest guest = ha_view_build_guest_state(entry);
     const char *node = document->node;
 

@@ -488,7 +488,9 @@ static gboolean on_timer(gpointer user)
     gboolean current = ha_store_is_current(agent);
 
     ha_members_poll(manager->members);
-    ha_reconcile_guests_on_this_node(manager);
+    HASH_EACH (HaEntry, entry, manager->entries)
+        ha_entry_stop_if_stray(entry);
+    ha_manager_update_guest_list(manager);
     ha_freezer_poll(manager->freezer);
     refuse_requests_without_keeper(manager);
 
@@ -548,7 +550,6 @@ void ha_manager_apply_guest_document(HaManager *manager, int number, HaGuestDocu
         entry = g_new0(HaEntry, 1);
         entry->manager = manager;
         entry->document = document;
-        ha_entry_init_from_guest_list(entry);
         g_hash_table_insert(manager->entries, GINT_TO_POINTER(number), entry);
         manager->is_other = TRUE;
     }
@@ -579,7 +580,7 @@ static void on_guest_changed(const char *path, const StoreDocument *document, gu
     int number = guest_number_from_path(path);
     const HaEntry *entry = ha_manager_find_guest_entry(manager, number);
     if (number) /* the guest's memory size may have changed too */
-        ha_owners_reload(manager->owners, number);
+        ha_owners_forget_definition(manager->owners, number);
 
     /* Every node drops a deleted guest from the rules at once: a new guest may reuse its
      * number. */
@@ -649,7 +650,7 @@ HaManager *ha_manager_new(Agent *agent)
     manager->lease = ha_lease_duration_tracker_new(agent);
 
     manager->members = ha_members_new(agent, on_members_known, manager);
-    manager->owners = ha_owners_new(agent->store, find_managed_guest, manager);
+    manager->owners = ha_owners_new(agent, find_managed_guest, manager);
     manager->alone = ha_alone_new(agent, manager->members, on_lease_grant, manager);
     manager->freezer = ha_freezer_new(agent, manager->members, node_has_guests, manager);
     manager->firmware = ha_firmware_new(agent, manager->owners);

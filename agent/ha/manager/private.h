@@ -19,6 +19,9 @@
 #define HA_LEASE_WAIT  10 /* seconds that a request waits for a node to get its HA lease */
 #define HA_NODES_LEAST 3
 
+/* What this node's list of HA guests (ha/guest_list.h) is to say of one. */
+typedef enum { HA_UNLISTED, HA_LISTED, HA_LISTED_AS_HELD } HaListing;
+
 /* An HA guest, or one that is being added. */
 typedef struct {
     HaManager *manager;
@@ -45,13 +48,11 @@ typedef struct {
         guint32 options;     /* mask of the nodes that have stayed suitable since `failed` */
         gboolean is_defined; /* ha.start defined it and its state files since its last move */
     } starts;
+    HaListing listing; /* as of the last periodic pass */
     struct {
-        gboolean is_held;     /* the native ID still refers to this HA guest on this node */
-        gboolean is_leftover; /* the guest's stale local definition must be removed */
-        gint64 removal;       /* earliest time to remove the stale local definition */
-        gint64 astray;  /* when the guest was first seen running on the wrong node; or 0 */
+        gint64 since;   /* when the guest was first seen running on the wrong node; or 0 */
         gint64 stopped; /* time of the last stop for running on the wrong node; or 0 */
-    } copy;
+    } stray;
     struct {
         gint64 until; /* deadline of the guest's final replication run; 0: none needed */
         gboolean is_asked, has_begun;
@@ -120,7 +121,8 @@ gboolean ha_entry_is_local_or_incoming(const HaEntry *entry);
 guint ha_entry_get_owning_lease_session_id(const HaEntry *entry);
 /* Whether the guest's native identifier is unique in the cluster: a UUID is, a path is not. */
 gboolean ha_entry_native_is_unique(const HaEntry *entry);
-/* Returns TRUE if a different local guest has the same native identifier (identity.c). */
+/* guest_ledger_holds() and guest_ledger_has_namesake(). */
+gboolean ha_entry_is_held(const HaEntry *entry);
 gboolean ha_entry_has_local_name_conflict(const HaEntry *entry);
 /* Returns the guest as this node sees it, or NULL. */
 const Guest *ha_entry_find_local_guest(const HaEntry *entry);
@@ -180,23 +182,9 @@ void ha_entry_write_guest_document(HaEntry *entry, const HaGuestDocument *docume
 /* Frees the guest's entry, if it has one. */
 void ha_manager_remove_guest(HaManager *manager, int number);
 
-/* ---- leftover.c ---- */
+/* ---- strays.c ---- */
 
-/* Removes the guest's stale local definition in a worker, unless the guest is running here.
- * This frees any VMID that this node assigned to it by mistake. */
-void ha_entry_remove_stale_definition(const HaEntry *entry);
-
-/* ---- identity.c: matching local guests to the cluster's guests ---- */
-
-/* Initializes a guest's new HaEntry from this node's list of HA guests (ha/guest_list.h). */
-void ha_entry_init_from_guest_list(HaEntry *entry);
-/* Assigns VMIDs to guests that have arrived here, removes stale definitions, stops guests that
- * belong to another node, and writes this node's list of HA guests. */
-void ha_reconcile_guests_on_this_node(HaManager *manager);
-/* Returns TRUE if a newly discovered, stopped guest without a number is the stale copy of one
- * that now belongs to another node; it is then removed. A guest that now belongs to this node
- * gets its cluster-wide number. */
-gboolean ha_detect_stale_guest_definition(Agent *agent, const GuestSummary *summary);
+void ha_entry_stop_if_stray(HaEntry *entry);
 
 /* ---- starts.c: starting guests, retry delays, and giving up ---- */
 
@@ -217,6 +205,8 @@ void ha_storage_check_guest_for_disk_loss(HaEntry *entry, const HaView *view);
 
 /* ---- guests.c ---- */
 
+/* Writes this node's list of HA guests if it has changed, and the store is up to date. */
+void ha_manager_update_guest_list(HaManager *manager);
 /* Starts a shutdown task, which forces the guest off after a timeout. */
 void ha_entry_shut_down_guest(const HaEntry *entry, RequestDone done, gpointer user);
 

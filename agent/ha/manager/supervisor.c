@@ -81,7 +81,6 @@ const GuestSupervisor ha_supervisor = {
     .state = get_guest_ha_state,
     .wants = ha_wants_running,
     .hides = is_stale_guest_definition,
-    .takes_leftover = ha_detect_stale_guest_definition,
     .lets_go = check_not_ha_managed,
     .lets_take = check_placement_allows_takeover,
     .power_task = update_wanted_state_from_power_task,

@@ -5,12 +5,13 @@
 
 /* Returns what only the guest's node has, whatever its storages, or NULL. It comes from the
  * store, since the node may fail before the others have been asked what they reach. */
-static const char *find_state_of_own_node(const HaOwner *owner, const PlacementGuest *guest,
-                                          const char *node)
+static const char *find_state_of_own_node(const HaPlacer *placer, const LedgerRecord *owner,
+                                          const PlacementGuest *guest, const char *node)
 {
     if (!owner)
         return NULL;
-    if (owner->is_restoring && g_strcmp0(node, owner->node) != 0)
+    if (ha_owners_read_definition(placer->owners, owner).is_restoring &&
+        g_strcmp0(node, owner->node) != 0)
         return "the disks of its unfinished live restore";
 
     const gboolean is_saved = owner->state == GUEST_STATE_SAVED && !guest->runs;
@@ -41,15 +42,15 @@ static void exclude_faulty_nodes(const HaPlacer *placer, const char *storage,
 PlacementGuest ha_placement_build_guest_input(const HaPlacer *placer, int number,
                                               PlacementPurpose purpose)
 {
-    HaOwner *owner = ha_owners_find(placer->owners, number);
+    const LedgerRecord *owner = ha_owners_find(placer->owners, number);
     const HaManagedGuest managed = ha_owners_find_managed(placer->owners, number);
     const HaGuestDocument *document = managed.document;
 
     PlacementGuest guest = {
         .name = "", .number = number, .purpose = purpose, .memory = HA_MEMORY_STEP};
     if (owner) {
-        guest.name = owner->name;
-        guest.memory = ha_owners_read_memory(placer->owners, owner);
+        guest.name = owner->entry.name;
+        guest.memory = ha_owners_read_definition(placer->owners, owner).memory;
         guest.runs = guest_state_is_active(owner->state);
         guest.here = node_bitmask(placer, owner->node);
     }
@@ -68,18 +69,18 @@ PlacementGuest ha_placement_build_guest_input(const HaPlacer *placer, int number
          i < PLACEMENT_NODES_MAX && *(node = ha_members_name_at(placer->members, i)); i++) {
         HaGuestProbe look =
             ha_guest_probe(document ? json_object_get(document->lacks, node) : NULL);
-        const HaOwner *namesake = NULL;
+        const LedgerRecord *namesake = NULL;
         if (document)
             namesake = ha_owners_find_namesake(placer->owners, number, document->kind,
                                                document->native, node);
         else if (owner)
-            namesake = ha_owners_find_namesake(placer->owners, number, owner->kind,
-                                               owner->native, node);
+            namesake = ha_owners_find_namesake(placer->owners, number, owner->entry.kind,
+                                               owner->entry.native, node);
         const char *disks = replica_describe_disks_node_lacks(placer->agent, replica, node,
                                                               look.unreached, look.shared);
 
         PlacementMissing *gap = &guest.gaps[i];
-        const char *local = find_state_of_own_node(owner, &guest, node);
+        const char *local = find_state_of_own_node(placer, owner, &guest, node);
         gap->disks = local ? local : disks;
         gap->disks_absent = !local && disks != look.unreached && disks != look.shared;
         gap->others = look.lacks;

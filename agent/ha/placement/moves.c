@@ -86,9 +86,9 @@ static gint compare_numbers(gconstpointer a, gconstpointer b)
 
 static void collect_movable_guests(PlanJob *job, const HaPlacer *placer, const json_t *answers)
 {
-    HASH_EACH (const HaOwner, owner, ha_owners_get_all(placer->owners)) {
+    HASH_EACH (const LedgerRecord, owner, ha_owners_get_all(placer->owners)) {
         PlacementMovable guest = {
-            ha_placement_build_guest_input(placer, owner->number, PLACEMENT_MIGRATION)};
+            ha_placement_build_guest_input(placer, owner->entry.number, PLACEMENT_MIGRATION)};
         ha_placement_set_unmet_guest_needs(placer, answers, owner->id, &guest.guest);
 
         intern_string(job, &guest.guest.name);
@@ -98,11 +98,13 @@ static void collect_movable_guests(PlanJob *job, const HaPlacer *placer, const j
             intern_string(job, &guest.guest.gaps[i].namesake);
         }
 
-        guest.restarts = !guest_driver_of(owner->kind)->mover->migrate_live && guest.guest.runs;
+        guest.restarts =
+            !guest_driver_of(owner->entry.kind)->mover->migrate_live && guest.guest.runs;
         if (guest.guest.here & (guest.guest.here - 1))
             guest.pinned = "it is migrating";
-        else if (!selection_includes(&(Selection){.except = job->params.except},
-                                     (SelectionGuest){.id = owner->id, .name = owner->name}))
+        else if (!selection_includes(
+                     &(Selection){.except = job->params.except},
+                     (SelectionGuest){.id = owner->id, .name = owner->entry.name}))
             guest.pinned = "it, or a guest that stays with it, can't migrate";
         else if (guest.restarts && job->params.live_only)
             guest.pinned = "a migration would restart it";
@@ -112,7 +114,7 @@ static void collect_movable_guests(PlanJob *job, const HaPlacer *placer, const j
     g_array_sort(job->guests, compare_numbers);
     for (guint i = 0; i < job->guests->len; i++) {
         int number = g_array_index(job->guests, PlacementMovable, i).guest.number;
-        const HaOwner *owner = ha_owners_find(placer->owners, number);
+        const LedgerRecord *owner = ha_owners_find(placer->owners, number);
         GuestLabel label = {owner->id, owner->state};
         intern_string(job, &label.id);
         g_array_append_val(job->labels, label);
@@ -182,8 +184,9 @@ static void gather_lasting_load(PlanJob *job, const Store *store, const json_t *
 
 static gboolean has_passthrough(const HaPlacer *placer, int number)
 {
-    const HaOwner *owner = ha_owners_find(placer->owners, number);
-    g_autoptr(GuestSpec) spec = ha_read_guest_spec(placer->agent->store, owner->kind, number);
+    const LedgerRecord *owner = ha_owners_find(placer->owners, number);
+    g_autoptr(GuestSpec) spec =
+        ha_read_guest_spec(placer->agent->store, owner->entry.kind, number);
     if (!spec)
         return FALSE;
 

@@ -34,15 +34,15 @@ void ha_placement_build_cluster_input(const HaPlacer *placer, PlacementCluster *
         cluster->nodes[cluster->count] = build_placement_node(placer, name);
     ha_rules_add_to_placement_input(placer, NULL, cluster);
 
-    HASH_EACH (HaOwner, owner, ha_owners_get_all(placer->owners)) {
+    HASH_EACH (const LedgerRecord, owner, ha_owners_get_all(placer->owners)) {
         const HaGuestDocument *managed =
-            ha_owners_find_managed(placer->owners, owner->number).document;
+            ha_owners_find_managed(placer->owners, owner->entry.number).document;
         gboolean runs = managed ? managed->wanted : guest_state_is_active(owner->state);
         for (guint i = 0; i < cluster->count && owner->state != GUEST_STATE_TEMPLATE; i++) {
             PlacementNode *node = &cluster->nodes[i];
             if (g_str_equal(node->name, managed ? managed->node : owner->node))
                 *(runs ? &node->running : &node->stopped) +=
-                    ha_owners_read_memory(placer->owners, owner);
+                    ha_owners_read_definition(placer->owners, owner).memory;
         }
     }
 }
@@ -59,7 +59,7 @@ void ha_placement_input_from_replies(const HaPlacer *placer, const json_t *answe
 gboolean ha_placement_check_rules(const HaPlacer *placer, const char *id, const char *node,
                                   PlacementGroupPolicy group_policy, GError **error)
 {
-    const HaOwner *owner = ha_owners_find_by_id(placer->owners, id);
+    const LedgerRecord *owner = ha_owners_find_by_id(placer->owners, id);
     guint place = owner ? ha_members_index(placer->members, node) : PLACEMENT_NONE;
     PlacementCluster cluster;
     if (place == PLACEMENT_NONE || !store_get(placer->agent->store, HA_RULES_PATH))
@@ -67,13 +67,13 @@ gboolean ha_placement_check_rules(const HaPlacer *placer, const char *id, const 
 
     ha_placement_build_cluster_input(placer, &cluster);
     PlacementGuest guest =
-        ha_placement_build_guest_input(placer, owner->number, PLACEMENT_MIGRATION);
+        ha_placement_build_guest_input(placer, owner->entry.number, PLACEMENT_MIGRATION);
     guest.group_policy = group_policy;
 
     g_autofree char *reason = placement_explain_forbidden_move(&cluster, &guest, place);
     if (reason)
         return wire_fail(error, WIRE_ERROR_STATE, "%s %s can't be placed on %s: %s", id,
-                         owner->name, node, reason);
+                         owner->entry.name, node, reason);
     return TRUE;
 }
 

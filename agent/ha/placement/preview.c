@@ -35,10 +35,10 @@ static const char *find_failover_obstacle(const HaPlacer *placer,
 static void add_row(const NodeFailure *failure, const PlacementGuest *guest, guint node,
                     const char *outcome, const char *reason)
 {
-    const HaOwner *owner = ha_owners_find(failure->placer->owners, guest->number);
+    const LedgerRecord *owner = ha_owners_find(failure->placer->owners, guest->number);
     const PlacementMoveRow row = {
         .id = owner->id,
-        .name = owner->name,
+        .name = owner->entry.name,
         .from = failure->cluster.nodes[failure->node].name,
         .node = node == PLACEMENT_NONE ? NULL : failure->cluster.nodes[node].name,
         .outcome = outcome,
@@ -82,14 +82,14 @@ static gint compare_guests(gconstpointer a, gconstpointer b)
 static GArray *list_guests_on_node(const HaPlacer *placer, const char *node)
 {
     GArray *guests = g_array_new(FALSE, FALSE, sizeof(PlacementGuest));
-    HASH_EACH (const HaOwner, owner, ha_owners_get_all(placer->owners)) {
+    HASH_EACH (const LedgerRecord, owner, ha_owners_get_all(placer->owners)) {
         const HaGuestDocument *managed =
-            ha_owners_find_managed(placer->owners, owner->number).document;
+            ha_owners_find_managed(placer->owners, owner->entry.number).document;
         if (!g_str_equal(managed ? managed->node : owner->node, node) ||
             !(managed || guest_state_is_active(owner->state)))
             continue;
         PlacementGuest guest =
-            ha_placement_build_guest_input(placer, owner->number, PLACEMENT_FAILOVER);
+            ha_placement_build_guest_input(placer, owner->entry.number, PLACEMENT_FAILOVER);
         g_array_append_val(guests, guest);
     }
 

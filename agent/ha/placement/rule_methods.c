@@ -54,9 +54,9 @@ void ha_rules_serve_list(Request *request)
 
 static const char *resolve_guest(const HaPlacer *placer, const char *text, GError **error)
 {
-    const HaOwner *found = NULL;
-    HASH_EACH (const HaOwner, owner, ha_owners_get_all(placer->owners)) {
-        const SelectionGuest guest = {.id = owner->id, .name = owner->name};
+    const LedgerRecord *found = NULL;
+    HASH_EACH (const LedgerRecord, owner, ha_owners_get_all(placer->owners)) {
+        const SelectionGuest guest = {.id = owner->id, .name = owner->entry.name};
         if (!selection_guest_is_called(guest, text))
             continue;
         if (found)

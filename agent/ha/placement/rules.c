@@ -68,15 +68,15 @@ PlacementRules *ha_rules_build(const HaPlacer *placer, const json_t *document)
             parse_rule_nodes(placer, stored.nodes, rule);
 
         STRINGS_EACH (id, stored.guests) {
-            const HaOwner *owner = ha_owners_find_by_id(placer->owners, id);
+            const LedgerRecord *owner = ha_owners_find_by_id(placer->owners, id);
             if (!owner)
                 continue;
             PlacementMember *member =
-                placement_rules_add_guest(rules, rule, owner->number, owner->name);
+                placement_rules_add_guest(rules, rule, owner->entry.number, owner->entry.name);
             if (!member)
                 return NULL;
             if (kind == PLACEMENT_TOGETHER)
-                member->unfit = unsuitable_node_mask_for_guest(placer, owner->number);
+                member->unfit = unsuitable_node_mask_for_guest(placer, owner->entry.number);
         }
     }
 
@@ -106,7 +106,7 @@ static const PlacementRules *get_cached_placement_rules(const HaPlacer *placer)
 static const char *guest_node_after_migration(const HaPlacer *placer, int number)
 {
     const HaGuestDocument *managed = ha_owners_find_managed(placer->owners, number).document;
-    const HaOwner *owner = ha_owners_find(placer->owners, number);
+    const LedgerRecord *owner = ha_owners_find(placer->owners, number);
     if (managed)
         return *managed->to ? managed->to : managed->node;
     return owner ? owner->node : NULL;

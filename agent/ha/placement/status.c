@@ -68,8 +68,8 @@ static gint64 memory_of_unlimited_guests(const HaStatuses *statuses)
         if (!is_large || !ha_guest_is_active(guest) || guest->summary->memory_max)
             continue;
 
-        const HaOwner *owner = ha_owners_find(statuses->owners, guest->number);
-        if (owner && g_str_equal(owner->native, guest->summary->native))
+        const LedgerRecord *owner = ha_owners_find(statuses->owners, guest->number);
+        if (owner && g_str_equal(owner->entry.native, guest->summary->native))
             steps += (gint64)guest->figures.memory_used / HA_MEMORY_STEP;
     }
     return steps * HA_MEMORY_STEP;

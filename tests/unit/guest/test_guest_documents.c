@@ -55,9 +55,14 @@ static gboolean never(int number, gpointer user)
     return FALSE;
 }
 
-static gboolean may_vanish(const GuestEntry *guest, gpointer user)
+static GuestAssignment get_assignment(int number, gpointer user)
 {
-    return TRUE;
+    return GUEST_UNASSIGNED;
+}
+
+static gboolean is_steady(const char *native, gpointer user)
+{
+    return FALSE;
 }
 
 static json_t *parse_traits(const GuestEntry *guest, gpointer user)
@@ -71,8 +76,8 @@ static GArray *reconcile(const GuestFacts *facts, gpointer user)
                                              .is_listed = is_listed,
                                              .is_reserved = never,
                                              .is_replicated = never,
-                                             .is_supervised = never,
-                                             .may_vanish = may_vanish,
+                                             .get_assignment = get_assignment,
+                                             .is_steady = is_steady,
                                              .has_definition = never,
                                              .parse_traits = parse_traits};
     ((Fixture *)user)->passes++;
