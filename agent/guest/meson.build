@@ -131,6 +131,7 @@ agent_sources += files(
   'change/update.c',
   'create/clone.c',
   'create/create.c',
+  'create/first_listing.c',
   'create/mount_points.c',
   'create/prepare.c',
   'health/alarms.c',

@@ -27,7 +27,8 @@ void guest_clone_serve(Request *request);
 void guest_media_serve(Request *request);
 /* Serves a method other than guest.create that creates a guest. Takes ownership of params,
  * which go to its task and must have `type` and `name`. They may have `native`, and a
- * `preferred_number`, which is replaced if another node claims it first. */
+ * `preferred_number`, which is replaced if another node claims it first. Just after the agent's
+ * start, the request may go to its handler a second time: see first_listing.h. */
 void guest_create_serve_with_spec(Request *request, json_t *params);
 /* TaskKind.ended(): frees the guest number if the guest was not created. */
 void guest_create_on_ended(struct Agent *agent, const TaskInfo *info);

@@ -1,6 +1,7 @@
 /* Validates a new guest and assigns its identifiers before the creation task starts: see
  * create.h. */
 #include "agent/guest/create/create.h"
+#include "agent/guest/create/first_listing.h"
 #include "agent/guest/inventory/facts.h"
 #include "agent/guest/inventory/guests_private.h"
 #include "agent/guest/inventory/pools.h"
@@ -258,6 +259,11 @@ static gboolean claim_guest_identity(CreateRequest *create, int first_number, GE
 static void begin_guest_creation(Request *request, json_t *params,
                                  gboolean (*prepare)(CreateRequest *, GError **))
 {
+    if (guest_first_listing_defer(request)) {
+        json_decref(params);
+        return;
+    }
+
     const GuestCreateParams requested = guest_create_params(params);
     CreateRequest *create = g_new0(CreateRequest, 1);
     create->request = request;

@@ -43,6 +43,7 @@ struct GuestTable {
     GPtrArray *drivers;    /* of GuestTableDriver */
     GPtrArray *waits;      /* of PendingWait (guests.c) */
     json_t *versions;
+    gboolean is_first_listing_stored; /* see create/first_listing.h */
     GHashTable *departed;             /* ids of guests that disappeared during this agent run */
     GHashTable *works;                /* id -> GuestRunningTask, even of guests not seen yet */
 };

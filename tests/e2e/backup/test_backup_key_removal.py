@@ -100,7 +100,6 @@ def purge(lab):
     lab.sh("mv $1.good $1", "/etc/gantry/gantryd.yaml")
     rpc = lab.agent_session()
     until(lambda: not rpc.refusal("backup.keys"), "the new agent has its store")
-    until(lambda: "web" in lab.try_gantry("guest", "ls").stdout, "the new agent knows the VM")
     same("a new installation has no keys", [], keys(rpc))
     lab.sh("gantry backup key-import fifth $1/fifth-*.key", KEPT)
     done("what remains opens the backup", rpc, "backup.restore", backup=backup, storage="local", name="again")
