@@ -201,6 +201,7 @@ static void begin_takeover(Node *node, Node *lost, int place)
         world_mark_takeover(lost, place, number);
     world->is_copied[machine->uuid] = TRUE;
     machine->guest = ++world->guest_count;
+    world->guests[machine->guest].left_by = number;
 
     /* Whoever takes a guest has confirmed that its node stays off meanwhile. */
     lost->held_by = node;

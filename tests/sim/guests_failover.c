@@ -165,9 +165,17 @@ void world_end_ha_migration(Node *target, int number, gboolean has_arrived)
         node_reconcile(target);
 }
 
+static gboolean is_listed_as_departed_ha_guest(const Node *node, int place)
+{
+    const int number = node->listed[place];
+    return node->copy[number].ha && !guest_ledger_get_claim(node->ledger, number);
+}
+
 gboolean node_stop_stray(Node *node, int place)
 {
-    if (!node->is_current || !node->machines[place].runs || !node_has_stale_copy(node, place))
+    if (!node->is_current || !node->machines[place].runs)
+        return FALSE;
+    if (!node_has_stale_copy(node, place) && !is_listed_as_departed_ha_guest(node, place))
         return FALSE;
 
     node->machines[place].runs = 0;
@@ -235,7 +243,9 @@ static gboolean is_only_a_definition(const Node *node, int place, const Stored *
         return TRUE;
     if (machine->guest == successor->tag)
         return FALSE;
-    if (successor->ha && place >= PATHS)
+
+    const int left_by = node->world->guests[machine->guest].left_by;
+    if (successor->ha && (place >= PATHS || left_by == successor->number))
         return TRUE;
 
     const Mark *mark = find_mark(node, successor, place);

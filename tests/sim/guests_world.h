@@ -49,6 +49,7 @@ typedef struct {
 typedef struct {
     int number;          /* 0 until it is tagged */
     gboolean is_carried; /* it has new files, of which the store does not know yet */
+    int left_by;         /* the number of the guest whose takeover left it behind, or 0 */
 } TrueGuest;
 
 /* What a takeover has left on a node. */
