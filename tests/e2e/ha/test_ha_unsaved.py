@@ -147,6 +147,7 @@ def returning_node(lab):
 
     lab.agent_restart()
     rpc = lab.agent_session()
+    lib.until(lambda: rpc.call("cluster.status")["store"]["state"] == "working", "the new agent has quorum")
     becomes("the problem outlasts a restart", [f"unsaved/{names[0]}"], lambda: problems(rpc))
     refuse_lesser(lab, "node.dismiss", {"definition": names[0]})
     refused("another name is refused", "not-found", "", rpc, "node.dismiss", definition="../ha-guests")
