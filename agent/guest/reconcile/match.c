@@ -21,7 +21,8 @@ typedef struct {
     PassClaim *claim;
     PassReport *report;
     Bond bond;
-    int rank; /* the lowest is taken first */
+    int rank;                  /* the lowest is taken first */
+    gboolean was_never_stored; /* the claim; it loses a tie */
     GuestMatch match;
 } Pair;
 
@@ -371,6 +372,7 @@ static void add_pair(Matching *matching, PassClaim *claim, PassReport *report,
         pair.bond = find_bond_elsewhere(matching, &pair, seen);
 
     pair.rank = rank_pair(matching->pass, &pair);
+    pair.was_never_stored = pass_was_never_stored(matching->pass, &claim->claim);
     if (pair.bond != BOND_NONE)
         g_array_append_val(matching->pairs, pair);
 }
@@ -401,6 +403,8 @@ static gint compare_pairs(gconstpointer a, gconstpointer b)
     const Pair *one = a, *other = b;
     if (one->rank != other->rank)
         return one->rank - other->rank;
+    if (one->was_never_stored != other->was_never_stored)
+        return one->was_never_stored - other->was_never_stored;
     if (one->claim != other->claim)
         return other->claim->claim.entry.number - one->claim->claim.entry.number;
     return g_strcmp0(one->report->seen->native, other->report->seen->native);
