@@ -332,11 +332,9 @@ static void check_takeover(const Node *node, int place, const Stored *successor)
     }
 
     const LedgerReport *seen = g_hash_table_lookup(node->ledger->reports, mark->native);
-    if (machine->runs || seen->is_tried)
+    if (machine->runs || seen->is_tried || mark->has_own_data || mark->uuid != machine->uuid)
         return;
-    if (guest_ledger_find_original(node->ledger, mark->native)->successor ==
-            successor->number &&
-        is_only_a_definition(node, place, successor))
+    if (guest_ledger_find_original(node->ledger, mark->native)->successor == successor->number)
         world_fail(node, place, STAYS);
 }
 
