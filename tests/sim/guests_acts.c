@@ -234,6 +234,11 @@ static void begin_change(Node *node, Node *other, int place)
         if (!node->is_current || !accepts_request(other) || !node_has_room(other, place))
             return;
 
+        /* Placement keeps an HA guest from a node that has a namesake's record. */
+        if (node_keeps_place_for_ha(node, place) &&
+            guest_ledger_find_claim(other->ledger, world_natives[place]))
+            return;
+
         task.to = other->index;
         world_begin_ha_migration(node, other, task.number);
         begin_arrival(other, task.number, place);
