@@ -285,7 +285,7 @@ gboolean node_advance_removal(Node *node, int place)
     }
 
     world_trace(node, "removes %s", seen->native);
-    if (seen->number != seen->removed_for)
+    if (seen->number != seen->removed_for && !node_has_stale_copy(node, place))
         node->removed[place] = node->machines[place].guest;
     node->machines[place] = (Machine){0};
     node_report(node, place);
