@@ -480,7 +480,14 @@ static void set_phase(GuestLedger *ledger, GuestClaim *claim, ClaimPhase phase)
 
 void guest_ledger_recall_held(GuestLedger *ledger, int number, const char *native)
 {
-    if (g_hash_table_contains(ledger->claims, GINT_TO_POINTER(number)))
+    /* After a power cut, the record may be from before the container was first seen. */
+    const GuestClaim *known = g_hash_table_lookup(ledger->claims, GINT_TO_POINTER(number));
+    if (known && !*known->entry.state && g_str_equal(known->entry.native, native)) {
+        GuestClaim seen = *known;
+        seen.entry.state = guest_state_name(GUEST_STATE_STOPPED);
+        guest_ledger_set_claim(ledger, &seen);
+    }
+    if (known)
         return;
 
     g_autofree char *name = g_path_get_basename(native);
