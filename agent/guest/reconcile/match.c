@@ -23,6 +23,7 @@ typedef struct {
     Bond bond;
     int rank;                  /* the lowest is taken first */
     gboolean was_never_stored; /* the claim; it loses a tie */
+    gboolean is_ha_vm;         /* the claim; it wins a tie */
     GuestMatch match;
 } Pair;
 
@@ -359,6 +360,14 @@ static int rank_pair(const Pass *pass, const Pair *pair)
     return (int)group * BOND_NONE + (int)pair->bond;
 }
 
+/* HA may define its VM here while the record of a removed copy, with the same UUID, is left. */
+static gboolean is_ha_vm(const GuestFacts *facts, const GuestEntry *entry)
+{
+    if (guest_kind_is_known_by_path(entry->kind))
+        return FALSE;
+    return facts->ask->get_assignment(entry->number, facts->user) == GUEST_ASSIGNED_HERE;
+}
+
 static void add_pair(Matching *matching, PassClaim *claim, PassReport *report,
                      const GuestTraits *seen)
 {
@@ -373,6 +382,7 @@ static void add_pair(Matching *matching, PassClaim *claim, PassReport *report,
 
     pair.rank = rank_pair(matching->pass, &pair);
     pair.was_never_stored = pass_was_never_stored(matching->pass, &claim->claim);
+    pair.is_ha_vm = is_ha_vm(matching->pass->facts, &claim->claim.entry);
     if (pair.bond != BOND_NONE)
         g_array_append_val(matching->pairs, pair);
 }
@@ -405,6 +415,8 @@ static gint compare_pairs(gconstpointer a, gconstpointer b)
         return one->rank - other->rank;
     if (one->was_never_stored != other->was_never_stored)
         return one->was_never_stored - other->was_never_stored;
+    if (one->is_ha_vm != other->is_ha_vm)
+        return other->is_ha_vm - one->is_ha_vm;
     if (one->claim != other->claim)
         return other->claim->claim.entry.number - one->claim->claim.entry.number;
     return g_strcmp0(one->report->seen->native, other->report->seen->native);
