@@ -68,7 +68,7 @@ def changes(lab):
                                ("guest.define", {"text": text + "# edited\n"}),
                                ("guest.snapshot", {"name": "two"}),
                                ("guest.rollback", {"snapshot": "one"}),
-                               ("guest.update", {})):
+                               ("guest.update", {"if_possible": True})):
             refused(f"so is {method}", "unavailable", "", rpc, method, guest="box", **params)
         refused("and a restore over it", "unavailable", "", rpc, "backup.restore", **restore_params(rpc))
         for line in (f"pct set {box} --memory 80", f"pvesh set /nodes/node1/qemu/{db}/config --memory 80"):
