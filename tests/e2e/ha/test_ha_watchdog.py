@@ -66,6 +66,10 @@ def in_machine(fault, named):
     keeper = Keeper("node1", named or None, need=True)
     lib.until(lambda: keeper.ask()["held"], "node1 has a lease")
 
+    if fault == "kernel":
+        Path("/proc/sys/kernel/panic").write_text("0")
+        Path("/proc/sysrq-trigger").write_text("c")
+
     keeper.process.kill()
     keeper.process.wait()
     keeper.start()
@@ -73,10 +77,6 @@ def in_machine(fault, named):
     report(shown={row["identity"]: row["state"] for row in keeper.ask()["watchdogs"]},
            active=sorted((device / "identity").read_text().strip() for device in Path("/sys/class/watchdog").iterdir()
                          if (device / "state").read_text() == "active\n"))
-
-    if fault == "kernel":
-        Path("/proc/sys/kernel/panic").write_text("0")
-        Path("/proc/sysrq-trigger").write_text("c")
 
     before = other.ask()["out"]
     keeper.process.send_signal(signal.SIGSTOP)
