@@ -67,7 +67,8 @@ def refused_in_order(lab, nodes, given):
         if refusal:
             wrong.append((who, refusal.message))
     same("what is there can be removed, also right after a restart of all", [], wrong)
-    refused("what is not there is refused", "not-found", "has no role", nodes[0].rpc, "role.remove", who="nobody")
+    refused("what is not there is refused", "not-found", "no such role", nodes[0].rpc, "role.remove",
+            who="nobody")
 
 
 def changed_by_hand(lab, nodes):
