@@ -93,10 +93,11 @@ def hardware(lab, site, home):
 
 
 def stopped_on_lost_node(lab, site):
-    lab.sh("sed -i /bin.false/d /var/lib/lxc/box/config", node=(home := site.row("box")["node"]))
-    asker = next(node for node in NODES if node != home)
-    site.run(asker, "ha set box")
+    lab.sh("sed -i /bin.false/d /var/lib/lxc/box/config", node=(failed := site.row("box")["node"]))
+    site.run(next(node for node in NODES if node != failed), "ha set box")
     site.state_becomes("ha set tries it again", "box", "protected")
+    home = site.row("box")["node"]
+    asker = next(node for node in NODES if node != home)
     site.run(asker, f"guest create ct large {site.container} --memory 20G --start")
     site.run(home, "guest stop box")
     until(lambda: not site.row("box", asker)["wanted"], "it is not to run")
