@@ -171,7 +171,7 @@ ROWS = [
     firewall("ipset_remove", lambda d: {"name": "friends"}),
     plain("firewall.group_add", lambda d: {"name": d.rarely("servers", "-")}),
     plain("firewall.group_remove", lambda d: {"name": "servers"}),
-    plain("firewall.confirm", lambda d: d.rarely(d.firewall_trial, dict)(), after=lambda d: d.end_firewall()),
+    plain("firewall.confirm", lambda d: d.rarely(d.firewall_trial, dict)()),
     plain("firewall.revert", lambda d: d.rarely(d.firewall_trial, dict)()),
 
     network("add", lambda d: {"network": d.rarely(f"vmbr{next(SERIAL)}", "spare0"), "options": ["bridge-ports=none"]}),
@@ -317,11 +317,6 @@ class Draw:
 
     def firewall_trial(self):
         return {"trial": self.rpc.call("firewall.enable", target="cluster")["trial"]}
-
-    def end_firewall(self):
-        trial = self.rpc.call("firewall.disable", target="cluster").get("trial")
-        if trial:
-            self.rpc.call("firewall.confirm", trial=trial)
 
     def link(self):
         name = f"spare{next(SERIAL)}"
@@ -481,6 +476,10 @@ def compare(lab, rpc, row, draw):
         same(f"{what}: refused, it changes nothing", before, observe(lab, rpc))
     if row.after and not error:
         row.after(draw)
+
+    # A trial that ran out would change the rules under a later row.
+    if row.method.startswith("firewall."):
+        rpc.refusal("firewall.revert")
     return not error
 
 
