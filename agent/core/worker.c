@@ -27,6 +27,7 @@ struct Job {
     GSource *deadline;
     gboolean answered;
     gboolean started;
+    gint has_run;    /* atomic: the result is there, and on its way to the main loop */
     gpointer result; /* set by the worker thread; read only after the thread has ended */
     GError *error;
     GMainContext *context;
@@ -107,6 +108,8 @@ static void run_in_thread(gpointer data, gpointer user)
 {
     Job *job = data;
     job->result = job->options.run(job->options.data, &job->error);
+    g_atomic_int_set(&job->has_run, TRUE);
+
     /* Not g_main_context_invoke: during startup, while no loop runs, it would run the callback
      * in this thread. */
     main_context_invoke_later(job->context, on_job_finished, job, NULL);
@@ -115,11 +118,16 @@ static void run_in_thread(gpointer data, gpointer user)
 static gboolean on_job_timeout(gpointer data)
 {
     Job *job = data;
+    g_clear_pointer(&job->deadline, g_source_unref);
+
+    /* It is the main loop that is late, as during a slow start. */
+    if (g_atomic_int_get(&job->has_run))
+        return G_SOURCE_REMOVE;
+
     g_autoptr(GError) error = NULL;
     wire_error_set(&error, WIRE_ERROR_TIMEOUT, "%s has not answered for %.0f s",
                    job->options.key,
                    (double)(g_get_monotonic_time() - job->submitted_at) / G_USEC_PER_SEC);
-    g_clear_pointer(&job->deadline, g_source_unref);
     complete_job(job, NULL, error);
 
     if (!job->started) {

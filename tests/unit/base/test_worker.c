@@ -99,6 +99,24 @@ static void test_result_and_error(void)
     worker_pool_free(pool);
 }
 
+static void test_late_loop_gets_the_result(void)
+{
+    enum { DEADLINE = 200 /* ms */ };
+    WorkerPool *pool = worker_pool_new();
+    Seen seen = {0};
+    gint runs = 0;
+
+    submit(pool, "a", DEADLINE, count_run, &runs, &seen);
+    while (!g_atomic_int_get(&runs))
+        g_thread_yield();
+    g_usleep(2 * DEADLINE * G_TIME_SPAN_MILLISECOND); /* the loop is busy */
+
+    run_until(&seen.answers, 1);
+    g_assert_cmpint(seen.results, ==, 1);
+
+    worker_pool_free(pool);
+}
+
 static void test_hung_thing_costs_nobody_else(void)
 {
     WorkerPool *pool = worker_pool_new();
@@ -197,6 +215,7 @@ int main(int argc, char **argv)
     main_thread = g_thread_self();
 
     g_test_add_func("/worker/result-and-error", test_result_and_error);
+    g_test_add_func("/worker/late-loop", test_late_loop_gets_the_result);
     g_test_add_func("/worker/hung", test_hung_thing_costs_nobody_else);
     g_test_add_func("/worker/waiting", test_waiting_jobs_keep_their_deadline);
     g_test_add_func("/worker/in-the-loop", test_answers_in_the_loop);
