@@ -47,6 +47,7 @@ struct ClusterManager {
     MembershipState last_state;
     MembershipView *reported_view; /* membership when events were last logged; NULL: none yet */
     guint grace_timer;
+    guint retry_timer;      /* after a read of corosync.conf has timed out */
     GPtrArray *waiting;     /* of Request: status requests waiting for corosync.conf */
     ClusterLostNodes *lost; /* unreachable nodes */
     ClusterPeerPoll *peer_poll;
@@ -316,6 +317,14 @@ static void adopt_loaded_corosync_conf(ClusterManager *manager, ConfReadResult *
                                         files ? files->former_store_id : 0);
 }
 
+static gboolean on_retry_due(gpointer user)
+{
+    ClusterManager *manager = user;
+    manager->retry_timer = 0;
+    reread_corosync_conf(manager);
+    return G_SOURCE_REMOVE;
+}
+
 static void on_corosync_conf_read(gpointer result, const GError *error, gpointer user)
 {
     ClusterManager *manager = user;
@@ -324,6 +333,10 @@ static void on_corosync_conf_read(gpointer result, const GError *error, gpointer
     adopt_loaded_corosync_conf(manager, files, error);
     if (files)
         conf_read_result_free(files);
+
+    /* On a single node, no event may ever cause another read. */
+    if (g_error_matches(error, WIRE_ERROR, WIRE_ERROR_TIMEOUT) && !manager->retry_timer)
+        manager->retry_timer = g_timeout_add(READ_DEADLINE, on_retry_due, manager);
 
     g_autofree char *text = manager->conf ? corosync_text_serialize(manager->conf) : NULL;
     corosync_conf_sync_set_local_text(manager->follower, text,
@@ -476,6 +489,7 @@ void cluster_manager_free(ClusterManager *manager)
         return;
 
     g_clear_handle_id(&manager->grace_timer, g_source_remove);
+    g_clear_handle_id(&manager->retry_timer, g_source_remove);
     corosync_conf_sync_free(manager->follower);
     cluster_store_free(manager->store);
     cluster_clocks_free(manager->clocks);

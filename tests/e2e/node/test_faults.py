@@ -161,6 +161,25 @@ def storage_hangs(lab, rpc, usual):
     becomes("and not stale", None, lambda: storage(rpc, "hang").get("stale_since"))
 
 
+def corosync_conf_hangs(lab, rpc):
+    def is_raised():
+        return "corosync.conf can't be used" in str([alarm["text"] for alarm in rpc.call("alarm.list")["alarms"]])
+
+    if lab.try_run("test", "-c", "/dev/fuse").returncode:
+        lib.skip("a corosync.conf that is read too late", "no /dev/fuse here")
+        return
+
+    server = lab.popen("run", "node1", "python3", "-c", HANG, "/etc/corosync", stdin=-1, stdout=-1, text=True)
+    server.stdout.readline()
+    rpc.call("cluster.status")
+    becomes("a corosync.conf that is read too late is an alarm", True, is_raised)
+
+    lab.run("umount", "-lc", "/etc/corosync")
+    server.stdin.close()
+    server.wait()
+    becomes("until the agent has read it by itself", False, is_raised)
+
+
 def state_directory(lab, path):
     """The agent with its state elsewhere."""
     lab.sh(f"sed -i '/^state:/d' {CONFIG}; printf 'state: %s\\n' \"$1\" >> {CONFIG}", path)
@@ -270,6 +289,7 @@ def test(lab):
     libvirt_dies_starting(lab, rpc)
     monitor_hangs(lab, rpc, usual)
     storage_hangs(lab, rpc, usual)
+    corosync_conf_hangs(lab, rpc)
     reload(lab, rpc)
     stop(lab)
     disk_full(lab)
