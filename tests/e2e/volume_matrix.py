@@ -326,8 +326,8 @@ def move_with_snapshots(site, guest, row, what):
     guest.monitor("o /b 0x3ff 0x6b")
     site.must("guest.snapshot", guest="web", name="kept", memory=True)
     guest.write(True)
-    refused(f"{what}: a live move would lose a snapshot", "state", "while the VM is shut down", rpc, "guest.disk_move",
-            **move)
+    advice = "only to ZFS" if row.kind == "zfs" else "while the VM is shut down"
+    refused(f"{what}: a live move would lose a snapshot", "state", advice, rpc, "guest.disk_move", **move)
     site.must("guest.stop", guest="web")
     if row.kind == "zfs":
         refused(f"{what}: and so would one out of ZFS", "state", "only to ZFS", rpc, "guest.disk_move", **move)

@@ -44,9 +44,12 @@ def caches(site):
     cached.life("zfs")
 
     data = cached.renew()
-    refused("a root that is too small is refused", "failed", "does not fit", rpc, "guest.create",
-            **cached.params("tiny", "zfs", disk=8 * MIB))
     cached.create("one", "zfs", disk=64 * MIB)
+
+    # Not before the cache is there: near a quota ZFS syncs for each write, and an emulated tar would take an hour.
+    refused("a root that is smaller than the cache is refused", "failed", "does not fit", rpc, "guest.create",
+            **cached.params("tiny", "zfs", disk=8 * MIB))
+
     cached.create("two", "zfs")
     site.must("guest.snapshot", guest="two", name="own")
     cached.delete_caches("zfs")
