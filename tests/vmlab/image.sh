@@ -13,7 +13,7 @@ cd "$place"
 packages=$(sed -n 's/^host  *\([^| ]*\).*/\1/p' "$here/../../packages.txt" | tr '\n' ',')
 packages+=linux-image-amd64,initramfs-tools,systemd-sysv,systemd-container,udev,dbus,procps,iproute2,zstd,
 packages+=apparmor,busybox-static,ca-certificates,libpam-systemd,python3-minimal,systemd-timesyncd,isc-dhcp-client,
-packages+=ifupdown2,lvm2,thin-provisioning-tools,nfs-common,nfs-kernel-server
+packages+=e2fsprogs,ifupdown2,lvm2,thin-provisioning-tools,nfs-common,nfs-kernel-server
 
 # Only what the root disk needs is loaded before it; a machine that is emulated reads slowly.
 prepare=$(cat <<'END'
