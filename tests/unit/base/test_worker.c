@@ -109,7 +109,7 @@ static void test_late_loop_gets_the_result(void)
     submit(pool, "a", DEADLINE, count_run, &runs, &seen);
     while (!g_atomic_int_get(&runs))
         g_thread_yield();
-    g_usleep(2 * DEADLINE * G_TIME_SPAN_MILLISECOND); /* the loop is busy */
+    g_usleep(G_TIME_SPAN_MILLISECOND * DEADLINE * 2); /* the loop is busy */
 
     run_until(&seen.answers, 1);
     g_assert_cmpint(seen.results, ==, 1);
