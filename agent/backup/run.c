@@ -87,17 +87,19 @@ static const char *find_job_name(const TaskRequest *request)
     return WIRE_OR(params, job, backup_task_schedule_name(request));
 }
 
-/* A job goes on with the store's size, since the server may have come after the job. */
+/* A job goes on with the store's size, since the server may have come after the job. So does a
+ * handover, which has the settings of its site's job. */
 static gboolean check_chunk_size(const TaskRequest *request, const BackupStore *store,
                                  const Job *job, GError **error)
 {
-    const guint asked = parse_chunk_size(backup_run_params(request->params).chunk_size);
+    const BackupRunParams params = backup_run_params(request->params);
+    const guint asked = parse_chunk_size(params.chunk_size);
     if (!asked || !store->chunk_size || asked == store->chunk_size)
         return TRUE;
     if (guest_driver_for_guest_id(request->object)->volume_format == STORAGE_TREE)
         return TRUE;
 
-    if (!find_job_name(request))
+    if (!find_job_name(request) && !params.site)
         return wire_fail_field(error, WIRE_ERROR_PARAMS, "chunk_size",
                                "a Proxmox Backup Server uses %s, and cannot read chunks of 1 "
                                "MiB, nor collect garbage beside them: back the VM up with "

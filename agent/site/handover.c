@@ -90,8 +90,6 @@ static char *back_up(const Handover *self, gboolean warns, GError **error)
     params.exclude_disks = params.exclude_paths = (WireStrings){0};
     params.given.exclude_disks = params.given.exclude_paths = false;
     params.mode = NULL;
-    params.chunk_size = NULL; /* as in the job's last backup: the storage may refuse its wish */
-    params.given.chunk_size = false;
     params.test = params.given.test = params.given.mode = false;
 
     g_autoptr(json_t) result =

@@ -121,6 +121,7 @@ def cycle(lab, pair):
     ended = berlin.hand_over("db")
     check("a guest under HA is handed over", ended["state"] == "done", ended)
     becomes("and leaves HA", ["app"], lambda: protected_by_ha(berlin))
+    paris.rpc.await_tasks()  # the live restore
     left = read_log(berlin, "db")
     same("with every write", (None, left), (berlin.actual_state("db"), read_log(paris, "db")[:len(left)]))
 
@@ -163,6 +164,17 @@ def bucket_costs(lab):
               berlin.backups("vm/") and moved < 2 * MIB, moved)
 
 
+def server_directory(lab):
+    with Pair(lab, lab.berlin, lab.paris) as pair:
+        lab.paris.create_blank_vm("data")
+        pair.add()
+        lab.paris.back_up()
+        lab.paris.sh(f"touch {pair.path}/backup/.gc-status")
+
+        ended = lab.paris.hand_over("data")
+        check("a handover goes on after a backup server has come to the directory", ended["state"] == "done", ended)
+
+
 def lost_node(lab):
     """`guest recover` within the cluster meets the second site."""
     berlin, paris, last = lab.berlin, lab.paris, Site(lab, "node4")
@@ -188,4 +200,4 @@ def lost_node(lab):
                 lambda: sorted(one["name"] for one in last.call("guest.list")["guests"]))
 
 
-lib.run_cases([directory, bucket, bucket_costs, lost_node], nodes=4, prepare=prepare)
+lib.run_cases([directory, bucket, bucket_costs, server_directory, lost_node], nodes=4, prepare=prepare)
