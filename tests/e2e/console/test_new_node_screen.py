@@ -44,7 +44,7 @@ def set_up(lab, screen):
     with proves("a layout is chosen with the arrows"):
         lab.run("tee", "/etc/default/keyboard", node="node2", input='XKBMODEL="pc105"\nXKBLAYOUT="us"\n')
         select(screen, "Keyboard +us")
-        screen.go("Enter", r"Layout +\[ us", "us English")
+        screen.go("Enter", r"Layout +\[ us", "ara Arabic")
         screen.type("Right", "Right")
         layout = re.search(r"Layout +\[ (\w+) \w", screen.shows(r"Layout +\[ (?!us )\w+ \w"))[1]
         screen.go(["Enter", "Enter", "Enter"], rf"The keyboard is set to {layout}|no screen of its own|could log in")
