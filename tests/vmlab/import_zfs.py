@@ -91,13 +91,13 @@ def container(lab, rpc, host, wire):
              "hostname: box\nostype: unmanaged\nunprivileged: 1\nrootfs: z:subvol-102-disk-0,size=64M\n")
     before = host.sh("zfs list -Ht all -o name")
     wire.hold_after(2 * MIB)
-    running = begin(lab, "root@pve1 box --yes --shutdown")
+    running = begin(lab, "root@pve1 box --yes --shutdown --start")
     wire.await_held(running)
     host.sh(f"cd {ROOT}; echo two >etc/motd; rm etc/gone")
     wire.cut()
     succeeds("a running container is imported from a dataset, over a cut connection", finish(running))
-    here = disk_of(rpc, "box")
-    look = 'cd "$1"; md5sum etc/* bin/*; stat -c %u:%g etc/motd'
+    here = f"/proc/{lab.run('lxc-info', '-pHn', 'box')}/root/"
+    look = 'set -e; cd "$1"; md5sum etc/* bin/*; stat -c %u:%g etc/motd'
     same("with its files and owners", host.sh(look, ROOT), lab.sh(look, here))
     check("and without the snapshots in .zfs", ".zfs" not in lab.run("ls", "-A", here))
     same("the pool has the datasets and snapshots that it had", before, host.sh("zfs list -Ht all -o name"))
