@@ -27,7 +27,7 @@ VM = BOTH | dict(
     ostype="l26|other|win10|l24", machine="pc|q35|pc-q35-6.2|pc-i440fx-5.0", sockets="1|2", numa=SWITCH, acpi="1",
     tablet=SWITCH, localtime=SWITCH, balloon="0|64", agent="1|0|enabled=1,fstrim_cloned_disks=1", keyboard="de|en-us",
     cpu="kvm64|qemu64,flags=+aes;-pcid|x86-64-v2-AES,hidden=1|cputype=x86-64-v2-AES,flags=+aes", serial0="socket",
-    vga="std|virtio|none|type=std,memory=16", rng0="source=/dev/urandom", watchdog="i6300esb|model=ib700,action=none",
+    vga="std|virtio|none|type=std,memory=16", rng0="source=/dev/urandom", watchdog="i6300esb|i6300esb,action=none",
     scsihw="lsi|virtio-scsi-pci|virtio-scsi-single|pvscsi", hotplug="0|network,disk", boot="order=scsi0;net0|c",
     vmgenid="0|6a1b0e9a-0000-4000-8000-0123456789ab", ciuser="anna", cipassword="secret", ciupgrade=SWITCH,
     smbios1="base64=1,serial=QUJD|product=box,sku=7", ipconfig0="ip=dhcp|ip=192.0.2.5/24,gw=192.0.2.1,ip6=auto",
