@@ -320,9 +320,14 @@ static gboolean change_nic(const Hotplug *work, const GuestNicSpec *old,
 
     update_nic(work, old, nic);
     g_autoptr(KvmXml) live = moves ? kvm_domain_settings_xml(work->domain, 0, NULL) : NULL;
-    if (!live || kvm_xml_child(find_device(live, (DeviceRef){NIC, old->mac}), "vlan") ||
-        kvm_xml_child(find_device(work->saved, (DeviceRef){NIC, nic->mac}), "vlan"))
+    if (!live)
         return TRUE;
+
+    /* Where libvirt has set the tag, it has cleared the port's trunks. */
+    if (kvm_xml_child(find_device(live, (DeviceRef){NIC, old->mac}), "vlan") ||
+        kvm_xml_child(find_device(work->saved, (DeviceRef){NIC, nic->mac}), "vlan"))
+        return kvm_vlans_apply(live, error);
+
     return kvm_vlans_set_nic_tag(work->domain, old->mac, nic->vlan, error);
 }
 
