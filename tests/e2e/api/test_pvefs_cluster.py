@@ -23,6 +23,7 @@ def editors(lab):
             "f.close()\""), 2):
         if edit.startswith("vim") and bash(lab, "command -v vim").returncode:
             lib.skip(edit, "vim is not installed")
+            lab.run("qm", "set", 200, "--cores", cores)
         else:
             says(lab, edit, f"{edit}; qm config 200 | grep ^cores", f"cores: {cores}")
     says(lab, "they leave no file", "ls -A /etc/pve/qemu-server/", "200.conf")
