@@ -86,7 +86,8 @@ def container(lab, rpc):
 
 
 def hooks(lab, rpc):
-    lab.run("pct", "create", "350", "local:vztmpl/busybox.tar.gz", "--hostname", "odd", "--rootfs", "local:1",
+    # Its root is a directory: only Gantry mounts an ext4.
+    lab.run("pct", "create", "350", "local:vztmpl/busybox.tar.gz", "--hostname", "odd", "--rootfs", "local:0",
             "--dev0", "/dev/loop7,gid=44", "--hookscript", HOOK)
     lib.succeeds("hooks get no arguments", set_lines(lab, 350, "lxc.hook.version: 1"))
     lab.sh("pct start 350")
