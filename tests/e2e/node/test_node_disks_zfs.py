@@ -81,9 +81,9 @@ def test(lab):
     lost = f"/^errors/i \\\\t    {foreign}  FAULTED  0  0  0"
     stand_in(lab, "zpool", f'[ "$1" = status ] || exec $real "$@"; $real "$@" | sed \'{lost}\'')
     holds("a lost disk's name may be another's by now", f"{foreign} is FAULTED", alarms(rpc))
-    lib.succeeds("Proxmox's call destroys an empty one",
-                 lab.try_run("pvesh", "delete", "/nodes/node1/disks/zfs/wide", "--cleanup-config", "1",
-                             "--cleanup-disks", "1"))
+    ended = lab.try_run("pvesh", "delete", "/nodes/node1/disks/zfs/wide", "--cleanup-config", 1, "--cleanup-disks", 1)
+    lib.fails("Proxmox's call destroys an empty one, and falls short", ended, 2)
+    holds("of the lost disk", f"disk {foreign} is not wiped", ended.stderr)
     same("with its labels and its storage", ([[], [], []], "no pools available", True),
          ([signatures(lab, disk) for disk in (one, two, three)], lab.run("zpool", "status"),
           rpc.refusal("storage.settings", storage="wide") is not None))
