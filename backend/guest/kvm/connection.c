@@ -10,6 +10,7 @@
 #include "backend/base/wait.h"
 
 #include <string.h>
+#include <unistd.h>
 
 enum { CONNECT_SECONDS = 60, RETRY_US = 500000 };
 
@@ -40,18 +41,24 @@ typedef struct {
     KvmConnection *connection;
     const char *uri; /* interned */
     gboolean has_events;
+    pid_t process;
 } ThreadConnection;
 
 static void thread_connection_free(gpointer data)
 {
     ThreadConnection *own = data;
-    kvm_disconnect(own->connection);
+
+    /* In a forked child, any call on the parent's connection hangs. */
+    if (own->process == getpid())
+        kvm_disconnect(own->connection);
     g_free(own);
 }
 
 static gboolean can_reuse(const ThreadConnection *own, const char *uri)
 {
-    if (!own || !g_str_equal(own->uri, uri) || own->has_events != kvm_events_are_running())
+    if (!own || own->process != getpid())
+        return FALSE;
+    if (!g_str_equal(own->uri, uri) || own->has_events != kvm_events_are_running())
         return FALSE;
 
     /* Without the event loop, only a call shows that libvirtd has been restarted. */
@@ -72,7 +79,7 @@ KvmConnection *kvm_thread_connection(const char *uri, GError **error)
             return NULL;
 
         own = g_new(ThreadConnection, 1);
-        *own = (ThreadConnection){connection, g_intern_string(uri), has_events};
+        *own = (ThreadConnection){connection, g_intern_string(uri), has_events, getpid()};
         g_private_set(&key, own);
     }
 

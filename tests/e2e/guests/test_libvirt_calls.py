@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """test_libvirt_calls.py - a list or a change asks libvirt little, whatever the number of VMs and snapshots."""
 import collections
+import json
 import re
 
 import lib
@@ -66,4 +67,14 @@ def changed_outside(lab):
     same("a change by virsh shows at once", 4, cores(lab))
 
 
-lib.run_cases([one_change, one_list, changed_outside], prepare=prepare)
+def forked_reader(lab):
+    """HA's check of a VM's disks asks libvirt, and then forks the process that reads them."""
+    lab.gantry("guest", "start", "web")
+    request = {"pid": int(lab.run("cat", "/run/libvirt/qemu/web.pid")), "seconds": 100, "driver": "kvm",
+               "settings": {}, "native": lab.virsh("domuuid", "web")}
+    verdict = json.loads(lab.run("gantryd", "disk-check", input=json.dumps(request)))
+    same("a child does not wait on its parent's connection, so no disk counts as lost", {}, verdict.get("result"))
+    lab.gantry("guest", "stop", "web")
+
+
+lib.run_cases([one_change, one_list, changed_outside, forked_reader], prepare=prepare)
