@@ -139,10 +139,10 @@ def redis(lab):
     life(lab, REDIS, "--storage", "fast", "--disk", "100M")
 
 
-def create_small(lab, name, storage):
+def create_small(lab, name, storage, **more):
     rpc = lab.rpc()
     done(f"{name} is created", rpc, "guest.create", type="ct", name=name, template=image(lab, "app:1"), bridge="none",
-         storage=storage, disk=32 * MIB, volume=["/data:32M"], start=True)
+         storage=storage, disk=32 * MIB, volume=["/data:32M"], start=True, **more)
     has_started(lab, name, "1,")
     return rpc
 
@@ -168,8 +168,8 @@ def migrate(lab, rpc, name):
     lab.rpc("node2").await_tasks()
 
 
-def roll_back_elsewhere(lab, name, storage):
-    rpc = create_small(lab, name, storage)
+def roll_back_elsewhere(lab, name, storage, **more):
+    rpc = create_small(lab, name, storage, **more)
     update_after_snapshot(lab, rpc, name)
     migrate(lab, rpc, name)
     lab.gantry("guest", "rollback", name, "old", node="node2")
@@ -177,7 +177,7 @@ def roll_back_elsewhere(lab, name, storage):
 
 
 def snapshot_migrates(lab):
-    roll_back_elsewhere(lab, "moved", "local")
+    roll_back_elsewhere(lab, "moved", "local", format="tree")
 
 
 def replica(lab):
