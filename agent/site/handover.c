@@ -21,8 +21,9 @@
 
 enum { ANSWER_SECONDS = 1800, RESTART_SECONDS = 120, POLL_US = 1000000, LOOK_US = 200000 };
 
-/* Parameters added by check_handover(). backup: those of the site's job. */
-#define ADDED(X) X(TEXT, id) X(TEXT, uuid) X(TEXT, native) X(JSON, backup)
+/* Parameters added by check_handover(). backup: those of the site's job. autostart: those of the
+ * call that a guest which has just arrived still awaits (chores.h), or NULL. */
+#define ADDED(X) X(TEXT, id) X(TEXT, uuid) X(TEXT, native) X(JSON, backup) X(JSON, autostart)
 WIRE_STRUCT(Added, added, ADDED)
 
 typedef struct {
@@ -105,6 +106,14 @@ static gboolean run_on_guest(const Handover *self, const char *method, json_t *p
     g_autoptr(json_t) done =
         site_run_task(&self->calls, NULL, method, params, self->name, error);
     return done != NULL;
+}
+
+/* The other site takes the setting from the backup. */
+static gboolean complete_autostart(const Handover *self, GError **error)
+{
+    if (!self->guest.autostart || self->params.plan)
+        return TRUE;
+    return run_on_guest(self, "guest.autostart", json_deep_copy(self->guest.autostart), error);
 }
 
 /* A VM reboots into a pause, which keeps its last backup incremental. */
@@ -348,6 +357,9 @@ static gboolean run_handover(const TaskRequest *request, const Job *job, json_t 
             "site %s has never written a record: run 'gantry cluster site-add' there too",
             self.calls.site);
 
+    if (!complete_autostart(&self, error))
+        return FALSE;
+
     /* The other site judges by this one, and the last one then has little to add. */
     g_autofree char *first = self.params.plan ? NULL : back_up(&self, FALSE, error);
     if (!first && !self.params.plan)
@@ -416,7 +428,8 @@ static gboolean check_handover(TaskStart *start, GError **error)
     json_object_update_new(start->params, added_json(&(Added){.id = guest->id,
                                                               .uuid = mark.uuid,
                                                               .native = guest->summary->native,
-                                                              .backup = backup}));
+                                                              .backup = backup,
+                                                              .autostart = mark.autostart}));
     task_start_set_object(start, "", name, "");
     return TRUE;
 }
