@@ -59,9 +59,10 @@ def unopened_image(lab):
     rpc = lab.rpc()
     same("it is listed among the others, as damaged", [False, True, False],
          [row["damaged"] for row in rpc.call("volume.list", storage="two")["volumes"] if "-130-" in row["name"]])
-    for command in ("gantry volume ls", "pvesm list two", "gantry guest disks hurt"):
+    # The guest's list lacks that disk, so it falls short.
+    for command, status in ("gantry volume ls", 0), ("pvesm list two", 0), ("gantry guest disks hurt", 1):
         ended = lab.try_run(*command.split())
-        lib.check(f"{command} warns", ended.returncode == 0 and "vm-130-disk-1" in ended.stderr, ended)
+        lib.check(f"{command} warns", ended.returncode == status and "vm-130-disk-1" in ended.stderr, ended)
 
     lab.gantry("guest", "delete", "hurt", "--confirm", "hurt", "--unused", "--all-disks")
     same("it is not deleted with its guest", ["vm-130-disk-1"], images(lab, 130))
