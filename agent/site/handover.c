@@ -21,8 +21,8 @@
 
 enum { ANSWER_SECONDS = 1800, RESTART_SECONDS = 120, POLL_US = 1000000, LOOK_US = 200000 };
 
-/* Parameters added by check_handover(). backup: those of the site's job. autostart: those of the
- * call that a guest which has just arrived still awaits (chores.h), or NULL. */
+/* Parameters added by check_handover(). backup: those of the site's job. autostart: those of
+ * the call that a guest which has just arrived still awaits (chores.h), or NULL. */
 #define ADDED(X) X(TEXT, id) X(TEXT, uuid) X(TEXT, native) X(JSON, backup) X(JSON, autostart)
 WIRE_STRUCT(Added, added, ADDED)
 
