@@ -11,7 +11,7 @@ import pathlib
 import lib
 import own_systemd
 from access import guarded_route, refuse_lesser
-from console_steps import form, open_tab, select, submit
+from console_steps import form, open_tab, submit
 from doctor import JOURNALD, JOURNALD_CONF, cured, findings, write
 from lib import check, done, holds, proves, refused, same, until
 from own_systemd import UNITS, systemctl
@@ -167,7 +167,7 @@ def console(lab):
         screen.shows(r"\d guests?:")
         screen.go("3", "╭─ Nodes ")
         open_tab(screen, "Services", "ssh +● running")
-        select(screen, "ssh ")
+        screen.go(["/", "ssh", "Enter"], "│▌ ssh ")
         before = run_of(lab, "ssh")
         form(screen, "r", "Restart")
         submit(screen)
