@@ -305,7 +305,7 @@ def others(site, guest, row, running, what):
         done(f"{what}: a disk grows", rpc, "guest.disk_resize", guest="web", disk=disk["disk"], size=size)
         same(f"{what}: to that size", size, site.size(guest))
     if running and row.live_clone:
-        code = "state" if row.live_clone == STOP else "params"
+        code = "state" if row.live_clone in (STOP, NO_SNAPSHOTS) else "params"
         refused(f"{what}: a clone is refused", code, row.live_clone, rpc, "guest.clone", guest="web", name="twin")
     else:
         clone(site, data, f"{what}: a clone")
