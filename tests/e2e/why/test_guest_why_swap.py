@@ -48,8 +48,8 @@ def test(lab):
     spinner.kill()
     lab.run("lxc-cgroup", "-n", "box", "cpu.max", "max")
 
-    # Its own limit is more than the node has.
-    start_in_box(lab, "/usr/bin/python3", "-c", TOUCH, str((available() + (64 << 20)) // 4096 * 4096))
+    # Its own limit is more than the node has. The excess must be more than the idle memory that the node can swap out.
+    start_in_box(lab, "/usr/bin/python3", "-c", TOUCH, str((available() + (160 << 20)) // 4096 * 4096))
     answer = lib.until(lambda: (why := rpc.call("guest.why", guest="box"))["wait_for"] == "memory" and why,
                        "it waits for memory", 600)
     lib.same("the node is to blame", "swapping", answer["cause"])
