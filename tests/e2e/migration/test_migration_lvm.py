@@ -83,5 +83,9 @@ def test(lab, rpc):
     live(Guest.vm(lab, rpc, "web", "local", 62 * MIB))
     container(lab, rpc)
 
+    # node1 is the server too: once it is killed, its last process would wait forever to unmount the share.
+    rpc["node1"].call("storage.remove", storage="nas", confirm="nas", accept=["stranded-guests"])
+    lib.becomes("the share is unmounted", "", lambda: lab.sh("grep ' nfs4 ' /proc/mounts; :"))
+
 
 migration_lvm.run(test)
