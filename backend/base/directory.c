@@ -45,3 +45,10 @@ GPtrArray *directory_list(const char *path, GError **error)
                               path, g_strerror(problem));
     return g_steal_pointer(&names);
 }
+
+gboolean path_is_within(const char *path, const char *directory)
+{
+    if (g_str_equal(directory, "/") || g_str_equal(path, directory))
+        return TRUE;
+    return g_str_has_prefix(path, directory) && path[strlen(directory)] == '/';
+}

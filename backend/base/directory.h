@@ -1,4 +1,4 @@
-/* base/directory - creates and lists directories. */
+/* base/directory - creates and lists directories, and compares their paths. */
 #pragma once
 
 #include <glib.h>
@@ -12,3 +12,6 @@ gboolean directory_make(const char *path, GError **error);
  * is no such directory. Fails with WIRE_ERROR_STORAGE if the directory cannot be read to its
  * end. */
 GPtrArray *directory_list(const char *path, GError **error);
+
+/* Whether a canonical absolute path is the directory, or is below it. Pure. */
+gboolean path_is_within(const char *path, const char *directory);

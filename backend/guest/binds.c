@@ -1,10 +1,10 @@
 #include "backend/guest/binds.h"
 
+#include "backend/base/directory.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/base/mounts.h"
 #include "backend/base/text.h"
-#include "backend/guest/lxc/template/volumes.h"
 #include "backend/guest/missing_resources.h"
 #include "backend/guest/refs.h"
 #include "backend/storage/directories.h"
@@ -177,7 +177,7 @@ static char *describe_mounts_below(const char *directory)
     g_autoptr(GHashTable) seen = g_hash_table_new(g_str_hash, g_str_equal);
     guint count = 0;
     PTR_EACH (const Mount, mount, mounts) {
-        if (g_str_equal(mount->path, real) || !lxc_path_is_within(mount->path, real))
+        if (g_str_equal(mount->path, real) || !path_is_within(mount->path, real))
             continue;
         if (!g_hash_table_add(seen, mount->path))
             continue;
@@ -258,7 +258,7 @@ static const Mount *find_visible_mount(const GPtrArray *outside, const char *pat
 static gboolean is_automounted(const GPtrArray *outside, const char *path)
 {
     PTR_EACH (const Mount, mount, outside)
-        if (g_str_equal(mount->type, "autofs") && lxc_path_is_within(path, mount->path))
+        if (g_str_equal(mount->type, "autofs") && path_is_within(path, mount->path))
             return TRUE;
     return FALSE;
 }
@@ -291,7 +291,7 @@ static gboolean is_gone_or_covered(const GPtrArray *outside, const Mount *bound,
             continue;
 
         is_gone = FALSE;
-        if (!lxc_path_is_within(path, mount->path))
+        if (!path_is_within(path, mount->path))
             continue;
 
         g_autofree char *root = g_build_filename(mount->root, path + strlen(mount->path), NULL);

@@ -1,5 +1,6 @@
 #include "backend/guest/backup/binds.h"
 
+#include "backend/base/directory.h"
 #include "backend/guest/lxc/template/volumes.h"
 #include "backend/guest/spec/application.h"
 #include "backend/wire/message.h"
@@ -68,7 +69,7 @@ static const GuestDiskSpec *find_mount_of(const GuestSpec *spec, const char *pat
 {
     const GuestDiskSpec *found = NULL;
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
-        if (disk->path && lxc_path_is_within(path, disk->path))
+        if (disk->path && path_is_within(path, disk->path))
             found = disk;
     return found;
 }
@@ -83,7 +84,7 @@ static GPtrArray *list_data_paths(const GuestSpec *spec, const GuestDiskSpec *di
     g_autoptr(json_t) volumes = read_volumes(spec);
     JSON_MEMBERS (name, unused, volumes) {
         g_autofree char *volume = g_canonicalize_filename(name, "/");
-        if (lxc_path_is_within(disk->path, volume))
+        if (path_is_within(disk->path, volume))
             g_ptr_array_add(paths, g_strdup(""));
         else if (find_mount_of(spec, volume) == disk)
             g_ptr_array_add(paths, g_strdup(volume + strlen(disk->path)));
@@ -142,7 +143,7 @@ GPtrArray *guest_binds_list_common_data(const GuestSpec *one, const GuestSpec *o
 
     PTR_EACH (const char, our, ours)
         PTR_EACH (const char, their, theirs)
-            if (lxc_path_is_within(our, their) || lxc_path_is_within(their, our))
+            if (path_is_within(our, their) || path_is_within(their, our))
                 g_ptr_array_add(common, g_strdup(our));
     return common;
 }

@@ -83,13 +83,6 @@ char *backup_browser_unescape_path(const char *text)
     return g_string_free(bytes, FALSE);
 }
 
-gboolean backup_browser_path_is_within_dir(const char *path, const char *directory)
-{
-    const size_t length = strlen(directory);
-    return length == 1 ||
-           (strncmp(path, directory, length) == 0 && (!path[length] || path[length] == '/'));
-}
-
 /* ---- listings ---- */
 
 gboolean backup_browser_listing_is_full(const BackupBrowserListing *listing)

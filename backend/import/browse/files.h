@@ -109,5 +109,3 @@ gboolean backup_browser_fail_errno_at_path(GError **error, const char *path, con
 /* Checks that a file with this mode can be extracted from a backup. */
 gboolean backup_browser_check_extractable(const char *path, mode_t mode,
                                           const BackupBrowserOutput *output, GError **error);
-/* Returns whether a path is the directory or below it. Both must be absolute, without "..". */
-gboolean backup_browser_path_is_within_dir(const char *path, const char *directory);

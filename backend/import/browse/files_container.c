@@ -4,6 +4,7 @@
 #include "backend/backup/pxar/find.h"
 #include "backend/backup/pxar/private.h"
 #include "backend/backup/pxar/scan.h"
+#include "backend/base/directory.h"
 #include "backend/base/error.h"
 #include "backend/formats/backup.h"
 #include "backend/formats/vzdump/tar.h"
@@ -73,7 +74,7 @@ static gboolean look_up_directory_entry(const Files *files, const Node *parent,
     gboolean leads_to_mount = FALSE;
     for (guint i = 1; i < files->volumes->len; i++) {
         Volume *volume = files->volumes->pdata[i];
-        leads_to_mount |= backup_browser_path_is_within_dir(volume->path, path->str);
+        leads_to_mount |= path_is_within(volume->path, path->str);
         if (g_str_equal(volume->path, path->str)) {
             *child = volume_root_directory(volume, path->len);
             return TRUE;
@@ -158,8 +159,7 @@ static void warn_of_omitted_paths(const Files *files, const char *real, gboolean
 
     for (const GuestDiskSpec *disk = files->source->spec->disks; disk; disk = disk->next)
         if (disk->path && !restore_source_get_disk_file_name(files->source, disk) &&
-            (backup_browser_path_is_within_dir(path, disk->path) ||
-             (deep && backup_browser_path_is_within_dir(disk->path, path))))
+            (path_is_within(path, disk->path) || (deep && path_is_within(disk->path, path))))
             job_warn(job, "what is mounted at %s is not in the backup", disk->path);
 
     STRINGS_EACH (pattern, info.excluded_paths)

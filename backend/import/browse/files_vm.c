@@ -2,6 +2,7 @@
  * libguestfs's appliance, a small VM without network, which reads the disks from
  * backup/disk_export.h. The appliance's writes, such as journal replays, go to overlays. */
 #include "backend/backup/disk_export.h"
+#include "backend/base/directory.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/formats/backup.h"
@@ -270,8 +271,7 @@ static void warn_of_missing_mounts(const Files *files, const char *path, gboolea
         return;
     HASH_EACH (const char, device, files->missing) {
         const char *point = HASH_KEY(device);
-        if (backup_browser_path_is_within_dir(path, point) ||
-            (deep && backup_browser_path_is_within_dir(point, path)))
+        if (path_is_within(path, point) || (deep && path_is_within(point, path)))
             job_warn(job, "what is mounted at %s (%s) is not in the backup, or can't be read",
                      point, device);
     }

@@ -1,5 +1,6 @@
 /* The files that a container has now (present.h). */
 #include "backend/backup/pxar/tree.h"
+#include "backend/base/directory.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/base/mounts.h"
@@ -134,7 +135,7 @@ static gboolean check_no_mount_below(int pid, const char *path, GError **error)
 
     g_autoptr(GPtrArray) mounts = mounts_parse(table);
     PTR_EACH (const Mount, mount, mounts)
-        if (backup_browser_path_is_within_dir(mount->path, path))
+        if (path_is_within(mount->path, path))
             return fail_at_mount_point(mount->path, error);
     return TRUE;
 }

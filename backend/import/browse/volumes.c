@@ -1,6 +1,7 @@
 #include "backend/import/browse/volumes.h"
 
 #include "backend/backup/pxar/tree.h"
+#include "backend/base/directory.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/storage/filesystem/layer.h"
@@ -47,7 +48,7 @@ const GuestDiskSpec *volumes_find_mount_below(const GuestSpec *spec, const char 
 {
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next) {
         g_autofree char *point = disk->path ? get_mount_point(disk) : NULL;
-        if (point && backup_browser_path_is_within_dir(point, path))
+        if (point && path_is_within(point, path))
             return disk;
     }
     return NULL;

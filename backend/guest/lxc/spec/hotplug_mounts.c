@@ -1,12 +1,12 @@
 #include "backend/guest/lxc/spec/hotplug_mounts.h"
 
+#include "backend/base/directory.h"
 #include "backend/base/each.h"
 #include "backend/base/error.h"
 #include "backend/base/io.h"
 #include "backend/base/mounts.h"
 #include "backend/guest/lxc/spec/devices.h"
 #include "backend/guest/lxc/spec/mounts.h"
-#include "backend/guest/lxc/template/volumes.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -130,7 +130,7 @@ static GPtrArray *read_mounts_below(pid_t init, const char *directory)
     GPtrArray *mounts = mounts_parse(table);
     for (guint i = mounts->len; i > 0; i--) {
         const Mount *mount = mounts->pdata[i - 1];
-        if (g_str_equal(mount->path, directory) || !lxc_path_is_within(mount->path, directory))
+        if (g_str_equal(mount->path, directory) || !path_is_within(mount->path, directory))
             g_ptr_array_remove_index(mounts, i - 1);
     }
     return mounts;
@@ -175,7 +175,7 @@ static gboolean mount_disk(const Container *container, const GuestDiskSpec *disk
 static gboolean has_disk_below(const GuestSpec *spec, const char *directory)
 {
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
-        if (!g_str_equal(disk->path, directory) && lxc_path_is_within(disk->path, directory))
+        if (!g_str_equal(disk->path, directory) && path_is_within(disk->path, directory))
             return TRUE;
     return FALSE;
 }
@@ -292,7 +292,7 @@ static const LxcMount *find_last_entry_above(const GPtrArray *entries, const cha
 {
     const LxcMount *found = NULL;
     PTR_EACH (const LxcMount, entry, entries)
-        if (lxc_path_is_within(path, entry->inside))
+        if (path_is_within(path, entry->inside))
             found = entry;
     return found;
 }

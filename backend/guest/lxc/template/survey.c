@@ -1,8 +1,8 @@
 #include "backend/guest/lxc/template/survey.h"
 
+#include "backend/base/directory.h"
 #include "backend/base/text.h"
 #include "backend/guest/lxc/template/changes.h"
-#include "backend/guest/lxc/template/volumes.h"
 #include "backend/guest/spec/root_ops.h"
 #include "backend/wire/message.h"
 
@@ -19,7 +19,7 @@ typedef struct {
 static gboolean is_in_a_mount(const GuestSpec *spec, const char *path)
 {
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
-        if (!g_str_equal(disk->path, "/") && lxc_path_is_within(path, disk->path))
+        if (!g_str_equal(disk->path, "/") && path_is_within(path, disk->path))
             return TRUE;
     return FALSE;
 }
@@ -30,7 +30,7 @@ static const char *const temporary_directories[] = {"/tmp", "/run", "/var/run", 
 static gboolean is_temporary(const char *path)
 {
     for (size_t i = 0; temporary_directories[i]; i++)
-        if (lxc_path_is_within(path, temporary_directories[i]))
+        if (path_is_within(path, temporary_directories[i]))
             return TRUE;
     return FALSE;
 }
@@ -51,7 +51,7 @@ static json_t *ensure_group(const Survey *survey, const char *path)
 static json_t *choose_group(const Survey *survey, const char *path)
 {
     JSON_EACH (group, survey->groups)
-        if (lxc_path_is_within(path, wire_get_string(group, "path", "")))
+        if (path_is_within(path, wire_get_string(group, "path", "")))
             return group;
     if (is_temporary(path))
         return NULL;

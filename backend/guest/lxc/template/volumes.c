@@ -16,13 +16,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-gboolean lxc_path_is_within(const char *path, const char *directory)
-{
-    if (g_str_equal(directory, "/") || g_str_equal(path, directory))
-        return TRUE;
-    return g_str_has_prefix(path, directory) && path[strlen(directory)] == '/';
-}
-
 /* The directory at a mount point. */
 typedef struct {
     int descriptor;   /* -1 if there is none */
@@ -48,8 +41,7 @@ static const GuestDiskSpec *find_disk_below(const GuestSpec *spec, const GuestDi
     const GuestDiskSpec *below = guest_spec_disk(spec, "/");
 
     for (const GuestDiskSpec *other = spec->disks; other && other != disk; other = other->next)
-        if (lxc_path_is_within(disk->path, other->path) &&
-            !g_str_equal(disk->path, other->path))
+        if (path_is_within(disk->path, other->path) && !g_str_equal(disk->path, other->path))
             below = other;
     return below;
 }

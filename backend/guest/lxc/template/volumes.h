@@ -7,8 +7,6 @@
 #include "backend/guest/lxc/rootfs.h"
 #include "backend/guest/spec/spec.h"
 
-/* Whether a canonical absolute path is the directory, or is below it. Pure. */
-gboolean lxc_path_is_within(const char *path, const char *directory);
 /* Follows the links in the part of an absolute path that exists. The caller frees the result.
  */
 char *lxc_path_follow_links(const LxcRootfs *volume, const char *path);
