@@ -8,7 +8,7 @@
 #include "backend/guest/lxc/application/log.h"
 #include "backend/guest/lxc/application/supply.h"
 #include "backend/guest/lxc/application/tune.h"
-#include "backend/guest/lxc/nics.h"
+#include "backend/guest/lxc/network/nics.h"
 #include "backend/guest/lxc/observe/describe.h"
 #include "backend/guest/lxc/observe/forks.h"
 #include "backend/guest/lxc/observe/observe.h"

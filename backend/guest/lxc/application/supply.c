@@ -4,7 +4,7 @@
 #include "backend/base/io.h"
 #include "backend/guest/lxc/application/config.h"
 #include "backend/guest/lxc/application/log.h"
-#include "backend/guest/lxc/ports.h"
+#include "backend/guest/lxc/network/ports.h"
 #include "backend/guest/lxc/spec/config.h"
 #include "backend/guest/spec/fields.h"
 #include "init/protocol.h"

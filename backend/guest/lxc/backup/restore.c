@@ -9,7 +9,7 @@
 #include "backend/guest/lxc/backup/confined.h"
 #include "backend/guest/lxc/backup/ids.h"
 #include "backend/guest/lxc/identity.h"
-#include "backend/guest/lxc/network.h"
+#include "backend/guest/lxc/network/network.h"
 #include "backend/guest/lxc/oci.h"
 #include "backend/guest/lxc/refs.h"
 #include "backend/guest/lxc/root.h"

@@ -4,7 +4,7 @@
 #include "backend/base/io.h"
 #include "backend/guest/backup/snapshots.h"
 #include "backend/guest/lxc/action.h"
-#include "backend/guest/lxc/nics.h"
+#include "backend/guest/lxc/network/nics.h"
 #include "backend/guest/lxc/observe/inspect.h"
 #include "backend/guest/lxc/process.h"
 #include "backend/guest/lxc/spec/config.h"

@@ -25,7 +25,7 @@
 #include "backend/base/error_reason.h"
 #include "backend/base/io.h"
 #include "backend/base/text.h"
-#include "backend/guest/lxc/network.h"
+#include "backend/guest/lxc/network/network.h"
 #include "backend/guest/lxc/snapshot/former_root.h"
 #include "backend/guest/lxc/spec/mounts.h"
 #include "backend/guest/lxc/spec/spec.h"

@@ -7,7 +7,7 @@
 #include "backend/guest/lxc/application/config.h"
 #include "backend/guest/lxc/application/log.h"
 #include "backend/guest/lxc/identity.h"
-#include "backend/guest/lxc/network.h"
+#include "backend/guest/lxc/network/network.h"
 #include "backend/guest/lxc/observe/inspect.h"
 #include "backend/guest/lxc/oci.h"
 #include "backend/guest/lxc/spec/config.h"

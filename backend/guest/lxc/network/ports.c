@@ -1,4 +1,4 @@
-#include "backend/guest/lxc/ports.h"
+#include "backend/guest/lxc/network/ports.h"
 
 #include "backend/base/error.h"
 #include "backend/base/io.h"

@@ -1,4 +1,4 @@
-/* guest/lxc/network_files - a container's addresses in the files of each network manager. Pure.
+/* guest/lxc/network/files - a container's addresses in the files of each network manager. Pure.
  *
  * Gantry recognises its own files by rendering the old settings again. So the text for given
  * settings must never change: containers have it on their disks.

@@ -1,4 +1,4 @@
-/* guest/lxc/ports - the veth pairs of a container's NICs. Blocks.
+/* guest/lxc/network/ports - the veth pairs of a container's NICs. Blocks.
  *
  * A NIC's port is the node's end of its pair, named by GuestNicSpec.tap. `init` selects the
  * container's network namespace; only the node's programs run in it.

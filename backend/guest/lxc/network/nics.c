@@ -1,9 +1,9 @@
-#include "backend/guest/lxc/nics.h"
+#include "backend/guest/lxc/network/nics.h"
 
 #include "backend/base/error.h"
 #include "backend/base/io.h"
-#include "backend/guest/lxc/network.h"
-#include "backend/guest/lxc/ports.h"
+#include "backend/guest/lxc/network/network.h"
+#include "backend/guest/lxc/network/ports.h"
 #include "backend/guest/lxc/process.h"
 #include "backend/guest/lxc/spec/config.h"
 #include "backend/guest/spec/fields.h"

@@ -1,4 +1,4 @@
-/* guest/lxc/nics - adds, changes and removes the veth NICs of a running container.
+/* guest/lxc/network/nics - adds, changes and removes the veth NICs of a running container.
  *
  * LXC's monitor keeps the configuration that it was started with: it reports the old NICs, and
  * creates them again when the container reboots. So each changed NIC is recorded in

@@ -1,4 +1,4 @@
-#include "backend/guest/lxc/network_files.h"
+#include "backend/guest/lxc/network/files.h"
 
 #include "backend/guest/lxc/template/interfaces.h"
 
