@@ -451,6 +451,11 @@ class Lab:
     def lxc_state(self, name, path="/var/lib/lxc", node="node1"):
         return self.try_run("lxc-info", "-P", path, "-n", name, "-sH", node=node).stdout.strip() or None
 
+    def lxc_freeze(self, name, path="/var/lib/lxc", node="node1"):
+        """lxc-freeze asks once, and waits for ever if cgroup v1 has missed a process that forked."""
+        until(lambda: self.try_run("timeout", "3", "lxc-freeze", "-P", path, "-n", name, node=node).returncode == 0,
+              f"{name} freezes")
+
     def vm(self, name, *options):
         return self("guest", "node1", "vm", name, *options)
 

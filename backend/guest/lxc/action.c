@@ -5,8 +5,8 @@
 #include "backend/base/wait.h"
 #include "backend/guest/binds.h"
 #include "backend/guest/lxc/cpuset.h"
+#include "backend/guest/lxc/freezer.h"
 #include "backend/guest/lxc/network/ports.h"
-#include "backend/guest/lxc/observe/cgroup.h"
 #include "backend/guest/lxc/observe/exits.h"
 #include "backend/guest/lxc/observe/inspect.h"
 #include "backend/guest/lxc/spec/config.h"
@@ -411,52 +411,6 @@ static gboolean reboot_container(const LxcAction *action, LxcHandle *handle, GEr
     return wait_for_new_init(action, handle, before, deadline, error);
 }
 
-/* With cgroup v1, liblxc sleeps for a second unless all processes are frozen at its first look,
- * and the container stands still that long. So this goes first. liblxc reports any failure. */
-static void set_v1_freezer(LxcHandle *handle, const char *state)
-{
-    if (!lxc_cgroup_is_v1("freezer"))
-        return;
-
-    const pid_t init = handle->init_pid(handle);
-    g_autofree char *directory = init > 0 ? lxc_cgroup_directory(init, "freezer") : NULL;
-    if (!directory)
-        return;
-
-    g_autofree char *path = g_build_filename(directory, "freezer.state", NULL);
-    if (!io_write_path(path, state, -1, 0644, NULL))
-        return;
-
-    Waiter waiter = waiter_with_retry_timeout(NULL, 1, G_TIME_SPAN_MILLISECOND);
-    do {
-        g_autofree char *now = io_read_text("%s", path);
-        if (!now || g_str_has_prefix(now, state))
-            return;
-    } while (wait_before_retry(&waiter));
-}
-
-gboolean lxc_action_freeze(LxcHandle *handle)
-{
-    set_v1_freezer(handle, "FROZEN");
-    if (handle->freeze(handle))
-        return TRUE;
-
-    set_v1_freezer(handle, "THAWED");
-    return FALSE;
-}
-
-/* If a process is killed while it freezes a container, liblxc keeps the state FREEZING, in
- * which unfreeze() does nothing but reports success. Freezing it again makes the thaw work. */
-gboolean lxc_action_thaw(LxcHandle *handle)
-{
-    if (g_strcmp0(handle->state(handle), "FREEZING") == 0)
-        (void)handle->freeze(handle);
-
-    /* The process may also have been killed before liblxc knew of the freezing. */
-    set_v1_freezer(handle, "THAWED");
-    return handle->unfreeze(handle);
-}
-
 /* Like job_may_act(), for a change of the container's state. The act checks that state later,
  * as it opens the container. */
 static gboolean may_change_state(const LxcAction *action, GError **error)
@@ -501,9 +455,9 @@ static gboolean apply_action_to_running_container(const LxcAction *action, GErro
     case GUEST_ACTION_REBOOT:
         return reboot_container(action, handle, error);
     case GUEST_ACTION_PAUSE:
-        return lxc_action_freeze(handle) || lxc_action_fail(handle, "paused", error);
+        return lxc_freezer_freeze(handle, error);
     case GUEST_ACTION_RESUME:
-        return lxc_action_thaw(handle) || lxc_action_fail(handle, "resumed", error);
+        return lxc_freezer_thaw(handle, error);
     default:
         job_report_progress(action->job, -1, "stopping");
         return kill_container(action, handle, error);

@@ -150,11 +150,6 @@ json_t *lxc_preview_delete(const GuestSettings *settings, const char *native,
 gboolean lxc_rename(const LxcAction *action, json_t **result, GError **error);
 gboolean lxc_rename_recover(const LxcAction *action, char **outcome, GError **error);
 
-/* Thaws a frozen container, even if the freeze was interrupted by a kill. */
-gboolean lxc_action_thaw(LxcHandle *handle);
-/* Use it in place of liblxc's freeze(). */
-gboolean lxc_action_freeze(LxcHandle *handle);
-
 /* Sets *error to "container NAME could not be WHAT: REASON", with the reason from this
  * process's liblxc log. Call right after the failure. */
 void lxc_action_error_set(LxcHandle *handle, const char *what, GError **error);

@@ -7,6 +7,7 @@ guest_sources += files(
   'delete.c',
   'disks.c',
   'driver.c',
+  'freezer.c',
   'identity.c',
   'live_mounts.c',
   'refs.c',

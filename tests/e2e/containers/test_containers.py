@@ -75,11 +75,12 @@ def created(lab, rpc):
     both("started", lab, rpc, "made2", "running", "RUNNING", OTHER)
     done("and stops", rpc, "guest.stop", guest="made2")
     both("stopped", lab, rpc, "made2", "stopped", "STOPPED", OTHER)
-    for act, ours in ((("lxc-start", "-P", OTHER, "-n", "made2"), "running"),
-                      (("lxc-freeze", "-P", OTHER, "-n", "made2"), "paused"),
-                      (("lxc-unfreeze", "-P", OTHER, "-n", "made2"), "running"),
-                      (("lxc-stop", "-k", "-P", OTHER, "-n", "made2"), "stopped")):
-        lib.within(f"{act[0]} is noticed", lambda: lab.run(*act), lambda: rpc.state("made2") == ours)
+    made2 = ("-P", OTHER, "-n", "made2")
+    for program, act, ours in (("lxc-start", lambda: lab.run("lxc-start", *made2), "running"),
+                               ("lxc-freeze", lambda: lab.lxc_freeze("made2", OTHER), "paused"),
+                               ("lxc-unfreeze", lambda: lab.run("lxc-unfreeze", *made2), "running"),
+                               ("lxc-stop", lambda: lab.run("lxc-stop", "-k", *made2), "stopped")):
+        lib.within(f"{program} is noticed", act, lambda: rpc.state("made2") == ours)
     again = lab.agent_restart()
     becomes("numbers outlive a restart of the agent", number,
             lambda: {g["name"]: g["id"] for g in again.call("guest.list")["guests"] if g["name"] in number})

@@ -72,7 +72,7 @@ def changes(lab, driver):
     driver.sees("one that does not run too", "c2", "stopped")
     lab.run("lxc-start", "-n", "c2")
     driver.sees("a start is noticed", "c2", "running")
-    lab.run("lxc-freeze", "-n", "c2")
+    lab.lxc_freeze("c2")
     driver.sees("a freeze is noticed", "c2", "paused")
     lab.run("lxc-unfreeze", "-n", "c2")
     driver.sees("a thaw too", "c2", "running")
@@ -142,6 +142,16 @@ def power(lab, driver):
     refused("stop again is refused", "state", "is not running", driver.act("c2", "stop"))
 
 
+def pauses_while_forking(lab, driver):
+    """Asked only once, cgroup v1 misses a process now and then."""
+    driver.act("c2", "start")
+    lab.run("lxc-attach", "-n", "c2", "--", "sh", "-c",
+            "for n in 1 2 3; do while :; do echo | xargs /bin/true; done >/dev/null 2>&1 </dev/null & done")
+    ended = [driver.act("c2", act) for _ in range(30) for act in ("pause", "resume")]
+    same("a container that keeps forking pauses every time", [], [one.stdout for one in ended if one.returncode])
+    driver.act("c2", "stop")
+
+
 def autostart(lab, driver):
     config = lab.run("cat", f"{PATH}/c2/config")
     succeeds("autostart", driver.act("c2", "autostart", enable=True))
@@ -197,6 +207,7 @@ def test(lab):
     figures(lab, driver, address)
     monitors(lab, driver)
     power(lab, driver)
+    pauses_while_forking(lab, driver)
     autostart(lab, driver)
     renaming(lab, driver)
     programs(driver)

@@ -140,7 +140,7 @@ def slow_and_full(lab):
 
 def going_down(lab):
     """With what makes it hard: a frozen container, a stopped daemon, a loop device."""
-    lab.run("lxc-freeze", "-n", "c1")
+    lab.lxc_freeze("c1")
     lab.fault("stop", "libvirtd")
     lab.sh("truncate -s 8M $1 && losetup -f $1", f"/srv/local/{IMAGE}")
     check("there is a loop device to forget", loops())

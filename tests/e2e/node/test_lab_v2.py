@@ -16,7 +16,7 @@ def test(lab):
     succeeds("a container starts", lab.command("guest", "node1", "ct", "c1", "--wait"))
     members = lab.run("cat", f"{ROOT}/lxc.payload.c1/cgroup.procs").split()
     check("in a cgroup of its own", lab.run("lxc-info", "-n", "c1", "-pH") in members, members)
-    lab.run("lxc-freeze", "-n", "c1")
+    lab.lxc_freeze("c1")
     becomes("it freezes", "FROZEN", lambda: lab.lxc_state("c1"))
     succeeds("a VM starts", lab.command("guest", "node1", "vm", "v1", "--start"))
     succeeds("in a cgroup of its own", lab.try_run("sh", "-c", f"ls -d {ROOT}/machine/qemu-*v1*"))

@@ -12,6 +12,7 @@
 #include "backend/guest/backup/guard.h"
 #include "backend/guest/backup/restore.h"
 #include "backend/guest/lxc/action.h"
+#include "backend/guest/lxc/freezer.h"
 #include "backend/guest/lxc/spec/config.h"
 #include "backend/guest/lxc/spec/mounts.h"
 #include "backend/guest/lxc/spec/spec.h"
@@ -189,7 +190,7 @@ static gboolean is_cancelled_or_paused_too_long(gpointer user)
 static void thaw_container_early(gpointer user)
 {
     Pause *pause = user;
-    pause->is_cut_short = lxc_action_thaw(pause->handle);
+    pause->is_cut_short = lxc_freezer_thaw(pause->handle, NULL);
 }
 
 /* Runs work() while the container is frozen. Thaws it on failure too. */
@@ -204,8 +205,8 @@ static gboolean run_while_frozen(BackupRun *run,
     if (!backup->on_pause(backup, TRUE, error) ||
         !guest_backup_write_journal(backup, json_pack("{s:b}", "frozen", 1), error))
         return FALSE;
-    if (!lxc_action_freeze(handle))
-        return lxc_action_fail(handle, "frozen", error);
+    if (!lxc_freezer_freeze(handle, error))
+        return FALSE;
 
     Pause pause = {handle, job, g_get_monotonic_time()};
     GuestGuard *guard = guest_freeze_watchdog_start(is_cancelled_or_paused_too_long,
@@ -217,14 +218,15 @@ static gboolean run_while_frozen(BackupRun *run,
     gboolean ok = work(run, error);
     backup->job = job;
 
-    gboolean thawed = guest_freeze_watchdog_stop(guard) || lxc_action_thaw(handle);
+    gboolean thawed = guest_freeze_watchdog_stop(guard);
+    if (!thawed)
+        thawed = lxc_freezer_thaw(handle, ok ? error : NULL);
+
     run->was_resumed_early |= pause.is_cut_short;
     job_log(job, "the container was frozen for %.1f s",
             (double)(g_get_monotonic_time() - pause.start) / G_USEC_PER_SEC);
-    if (!ok)
+    if (!ok || !thawed)
         return FALSE;
-    if (!thawed)
-        return lxc_action_fail(handle, "resumed", error);
     return backup->on_pause(backup, FALSE, error);
 }
 
@@ -562,8 +564,8 @@ static gboolean clean_up_interrupted_backup(const GuestSettings *settings, const
     if (!handle)
         return TRUE;
 
-    if (handle->is_running(handle) && !lxc_action_thaw(handle))
-        return lxc_action_fail(handle, "resumed", error);
+    if (handle->is_running(handle) && !lxc_freezer_thaw(handle, error))
+        return FALSE;
 
     g_autoptr(GPtrArray) mounts = lxc_mounts_read(config);
     remove_btrfs_snapshots(mounts);

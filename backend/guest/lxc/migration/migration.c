@@ -11,6 +11,7 @@
 #include "backend/guest/backup/restore.h"
 #include "backend/guest/lxc/action.h"
 #include "backend/guest/lxc/application/config.h"
+#include "backend/guest/lxc/freezer.h"
 #include "backend/guest/lxc/migration/check.h"
 #include "backend/guest/lxc/observe/inspect.h"
 #include "backend/guest/lxc/refs.h"
@@ -669,13 +670,13 @@ static gboolean run_while_frozen(const GuestSettings *settings, const char *nati
 
     if (!job_save_journal(job, note, error))
         return FALSE;
-    if (!lxc_action_freeze(handle))
-        return lxc_action_fail(handle, "frozen", error);
+    if (!lxc_freezer_freeze(handle, error))
+        return FALSE;
 
     gboolean ok = still(user, error);
-    if (lxc_action_thaw(handle))
-        return job_save_journal(job, NULL, ok ? error : NULL) && ok;
-    return ok && lxc_action_fail(handle, "resumed", error);
+    if (!lxc_freezer_thaw(handle, ok ? error : NULL))
+        return FALSE;
+    return job_save_journal(job, NULL, ok ? error : NULL) && ok;
 }
 
 const GuestReplicator guest_replicator_lxc = {.snapshot_prefix = "",

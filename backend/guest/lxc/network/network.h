@@ -1,7 +1,7 @@
 /* guest/lxc/network/network - configures addresses and DNS inside a container.
  *
  * The network manager is recognised by its files in the root file system, and gets the settings
- * in its own format (network_files.h). Where there is none, LXC assigns the static addresses.
+ * in its own format (files.h). Where there is none, LXC assigns the static addresses.
  */
 #pragma once
 

@@ -301,23 +301,28 @@ static gboolean check_can_snapshot(const SnapshotOp *work, GArray *parts, GError
                                       work->snapshot, reason);
 }
 
+/* A container that is paused already, or has just stopped, is left as it is. */
+static gboolean pause_if_running(const SnapshotOp *work, gboolean *paused, GError **error)
+{
+    g_autoptr(GError) failure = NULL;
+    *paused = run_action(work, GUEST_ACTION_PAUSE, &failure);
+    if (*paused)
+        return TRUE;
+
+    g_autoptr(LxcHandle) handle = lxc_open_container_handle(work->native, error);
+    if (!handle)
+        return FALSE;
+    if (text_is_any(handle->state(handle), "RUNNING", "FREEZING"))
+        return wire_pass(error, &failure);
+    return TRUE;
+}
+
 static gboolean snapshot_volumes(const SnapshotOp *work, gboolean runs, GArray *parts,
                                  GError **error)
 {
-    gboolean paused = runs && run_action(work, GUEST_ACTION_PAUSE, NULL), taken = TRUE;
-    g_autoptr(LxcHandle) handle = NULL;
-    if (runs && !paused) {
-        handle = lxc_open_container_handle(work->native, error);
-        if (!handle)
-            return wire_fail_prefix(
-                error, "cannot pause container '%s' for its snapshot: ", work->name);
-    }
-    if (handle && g_strcmp0(handle->state(handle), "RUNNING") == 0)
-        return wire_fail(
-            error, WIRE_ERROR_STATE,
-            "container '%s' could not be paused for its snapshot: try again, or stop "
-            "it first",
-            work->name);
+    gboolean paused = FALSE, taken = TRUE;
+    if (runs && !pause_if_running(work, &paused, error))
+        return wire_fail_prefix(error, "no snapshot was taken: ");
 
     for (guint i = 0; taken && i < parts->len; i++) {
         const VolumeCopy *part = get_nth_volume_copy(parts, i);
