@@ -76,6 +76,14 @@ static gboolean has_option(const char *options, const char *name)
     return mnt_optstr_get_option(options, name, NULL, NULL) == 0;
 }
 
+static gboolean is_remote_type(const char *type)
+{
+    static const char *const types[] = {"nfs",  "nfs4", "cifs",      "smb3",   "smbfs",
+                                        "9p",   "afs",  "ceph",      "ocfs2",  "gfs2",
+                                        "coda", "fuse", "glusterfs", "lustre", NULL};
+    return g_strv_contains(types, type) || g_str_has_prefix(type, "fuse.");
+}
+
 static gpointer mount_new(struct libmnt_fs *fs)
 {
     const dev_t device = mnt_fs_get_devno(fs);
@@ -90,6 +98,7 @@ static gpointer mount_new(struct libmnt_fs *fs)
         .options = copy_unmasked(mnt_fs_get_fs_options(fs)),
         .read_only = has_option(mnt_fs_get_vfs_options(fs), "ro"),
     };
+    mount->is_remote = is_remote_type(mount->type);
 
     /* After an error the kernel changes the file system's options, but not its mounts' flags.
      */

@@ -17,7 +17,8 @@ typedef struct {
     char *type;    /* ext4, nfs4, fuse.sshfs, ... */
     char *source;  /* a device, server:/export, ...; may be empty */
     char *options; /* the file system's mount options, separated by commas */
-    gboolean read_only;             /* mounted that way on purpose */
+    gboolean is_remote; /* it has a server or a FUSE daemon, so any look at it can hang */
+    gboolean read_only; /* mounted that way on purpose */
     gboolean read_only_after_error; /* the kernel has made the file system read-only */
 } Mount;
 

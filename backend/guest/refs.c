@@ -140,11 +140,8 @@ gboolean guest_refs_path_is_unresponsive(const char *path)
     gboolean found = FALSE;
 
     G_LOCK(unresponsive);
-    for (size_t i = 0; unresponsive && unresponsive[i] && !found; i++) {
-        size_t length = strlen(unresponsive[i]);
-        found = strncmp(path, unresponsive[i], length) == 0 &&
-                (path[length] == '/' || path[length] == '\0');
-    }
+    for (size_t i = 0; unresponsive && unresponsive[i] && !found; i++)
+        found = path_is_within(path, unresponsive[i]);
     G_UNLOCK(unresponsive);
     return found;
 }
@@ -642,6 +639,53 @@ gboolean guest_refs_record_overlays_of_paths(GuestRefs *refs, const GPtrArray *p
 
 /* ---- queries ---- */
 
+static gboolean is_on_any_mount(const GPtrArray *mounts, const char *path)
+{
+    PTR_EACH (const Mount, mount, mounts)
+        if (path_is_within(path, mount->path))
+            return TRUE;
+    return FALSE;
+}
+
+/* Like guest_refs_mark_path_in_use(), for a path without links. What is on a remote mount is
+ * recorded only as text, so that a dead server holds up no work on other storages. */
+static void mark_mount_path_in_use(GuestRefs *refs, const GPtrArray *remote, const char *path)
+{
+    g_autofree char *at = g_strdup(path);
+    while (!g_str_equal(at, "/") && is_on_any_mount(remote, at)) {
+        record_name(refs, at);
+        text_replace_owned(&at, g_path_get_dirname(at));
+    }
+
+    guest_refs_mark_path_in_use(refs, at);
+}
+
+/* Returns what a remote mount shows (g_free). NFS has the directory in the source, and the
+ * others have it in the root. */
+static char *format_remote_place(const Mount *mount)
+{
+    g_autofree char *place = g_build_filename("/", mount->source, mount->root, NULL);
+    return g_canonicalize_filename(place, "/");
+}
+
+/* Records where the other mounts of its file system have what `bind` shows. For a local mount,
+ * the inode of its mount point does that. */
+static void mark_origins_in_use(GuestRefs *refs, const GPtrArray *remote, const Mount *bind)
+{
+    g_autofree char *place = format_remote_place(bind);
+    PTR_EACH (const Mount, other, remote) {
+        if (other == bind || !g_str_equal(other->device, bind->device))
+            continue;
+
+        g_autofree char *top = format_remote_place(other);
+        if (!path_is_within(place, top))
+            continue;
+
+        g_autofree char *origin = g_build_filename(other->path, place + strlen(top), NULL);
+        mark_mount_path_in_use(refs, remote, origin);
+    }
+}
+
 /* Records the mount points, since removing a tree would also empty file systems mounted in it.
  * A ZFS dataset at its default mount point (tank/x at /tank/x) is itself removed by name, so
  * only its parent directory is recorded. */
@@ -651,7 +695,14 @@ static gboolean add_mounts(GuestRefs *refs, GError **error)
     if (!mounts)
         return FALSE;
 
+    g_autoptr(GPtrArray) remote = g_ptr_array_new();
+    PTR_EACH (Mount, mount, mounts)
+        if (mount->is_remote)
+            g_ptr_array_add(remote, mount);
+
     guest_refs_set_current_path_user(refs, "a file system mounted there");
+    PTR_EACH (const Mount, mount, remote)
+        mark_origins_in_use(refs, remote, mount);
 
     PTR_EACH (const Mount, mount, mounts) {
         g_autofree char *above = g_path_get_dirname(mount->path);
@@ -659,7 +710,7 @@ static gboolean add_mounts(GuestRefs *refs, GError **error)
             strcmp(mount->type, "zfs") == 0 && strcmp(mount->path + 1, mount->source) == 0;
         /* Container volumes are unmounted by their storage driver. */
         if (!ext4_layer_is_container_mount(mount->path))
-            guest_refs_mark_path_in_use(refs, own ? above : mount->path);
+            mark_mount_path_in_use(refs, remote, own ? above : mount->path);
     }
     return TRUE;
 }

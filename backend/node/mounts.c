@@ -39,10 +39,6 @@ static const char *const without_data[] = {"autofs",
                                            "fuse.gantry-pvefs",
                                            NULL};
 
-static const char *const remote_types[] = {"nfs",  "nfs4", "cifs",      "smb3",   "smbfs",
-                                           "9p",   "afs",  "ceph",      "ocfs2",  "gfs2",
-                                           "coda", "fuse", "glusterfs", "lustre", NULL};
-
 gboolean node_mounts_omit_type(const char *type)
 {
     return type && g_strv_contains(without_data, type);
@@ -71,8 +67,7 @@ static NodeMount *node_mount_new(const Mount *mount)
         .path = g_strdup(mount->path),
         .source = untrusted_text_sanitize(mount->source, -1),
         .type = untrusted_text_sanitize(mount->type, -1),
-        .remote = g_strv_contains(remote_types, mount->type) ||
-                  g_str_has_prefix(mount->type, "fuse."),
+        .remote = mount->is_remote,
         .read_only = mount->read_only || mount->read_only_after_error,
     };
     return listed;

@@ -77,6 +77,12 @@ def nfs(lab, rpc, source):
     done("a container's root is made there", rpc, "volume.create", storage="nas", name="ct-902-disk-0", size=MIB,
          format="tree")
 
+    image = "nas:vm-901-disk-0.raw"
+    lab.sh("touch /run/bound && mount --bind /run/gantry/storage/nas/images/vm-901-disk-0.raw /run/bound")
+    holds("a volume that is bound elsewhere by hand is in use", "a file system mounted there",
+          rpc.refusal("volume.delete", volume=image, confirm=image))
+    lab.run("umount", "/run/bound")
+
     told = rpc.refusal("storage.add", **export("stock"))
     holds("an export with a server's defaults is refused with the remedy", "no_root_squash", told)
     os.makedirs("/run/nfs/stock/template/iso")
@@ -99,10 +105,14 @@ def nfs(lab, rpc, source):
     done("a container's root keeps its owners there in an image", rpc, "volume.create", storage="oneuser",
          name="ct-905-disk-0", size=MIB, format="tree")
 
+    lab.sh("mkdir /run/by-hand && mount -t nfs -o vers=4.2,actimeo=0 127.0.0.1:/nas /run/by-hand")
     lab.run("rpc.nfsd", "0")
     becomes("the storages of a server that is gone are given up", 4,
             lambda: sum(str(one.get("reason")).endswith("check its server or disk")
                         for one in rpc.call("storage.list")["storages"] if one.get("type") == "nfs"))
+    rpc.call("storage.remove", storage="media", confirm="media")
+    becomes("one of them is removed, and leaves the mount table", False,
+            lambda: "/storage/media " in lab.run("cat", "/proc/mounts"))
 
 
 def test(lab):
