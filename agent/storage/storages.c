@@ -97,10 +97,11 @@ static void storage_job_free(gpointer data)
     g_free(work);
 }
 
-static StorageJob *storage_job_new(const Entry *entry, const char *operation, guint seconds)
+static StorageJob *storage_job_new(const char *name, json_t *document, const char *operation,
+                                   guint seconds)
 {
-    const StorageJob work = {.name = g_strdup(entry->name),
-                             .document = json_incref(entry->document),
+    const StorageJob work = {.name = g_strdup(name),
+                             .document = json_incref(document),
                              .operation = operation,
                              .seconds = seconds};
     return g_memdup2(&work, sizeof work);
@@ -418,14 +419,19 @@ static gpointer run_storage_query_in_worker(gpointer data, GError **error)
 }
 
 static void submit_storage_usage_query(StorageTable *table, Entry *entry);
+static void leave_storage(StorageTable *table, const char *name, json_t *document);
 
 static void on_storage_measured(gpointer result, const GError *error, gpointer user)
 {
     const StorageJob *work = user;
     g_autoptr(json_t) answer = result;
     Entry *entry = g_hash_table_lookup(work->table->entries, work->name);
-    if (!entry)
+    if (!entry) {
+        /* It was removed meanwhile, and this measurement may have mounted it again. */
+        leave_storage(work->table, work->name, work->document);
         return;
+    }
+
     entry->waiting = FALSE;
     if (entry->owed && --entry->owed)
         submit_storage_usage_query(work->table, entry);
@@ -463,6 +469,14 @@ static void submit_job(StorageTable *table, const char *key, guint deadline, Sto
                                                       .user = work});
 }
 
+/* Unmounts a removed storage, or logs out of it. */
+static void leave_storage(StorageTable *table, const char *name, json_t *document)
+{
+    StorageJob *work = storage_job_new(name, document, "leave", LIST_SECONDS);
+    submit_job(table, name, VOLUMES_DEADLINE, work, run_storage_query_in_worker, wire_json_free,
+               NULL);
+}
+
 static void submit_storage_usage_query(StorageTable *table, Entry *entry)
 {
     entry->round = table->round;
@@ -480,7 +494,8 @@ static void submit_storage_usage_query(StorageTable *table, Entry *entry)
         wire_now_unix_seconds() - storage_document(entry->document).added < NEW_SECONDS;
     entry->measured = TRUE;
 
-    StorageJob *work = storage_job_new(entry, is_new ? "prepare" : "measure", MEASURE_SECONDS);
+    StorageJob *work = storage_job_new(entry->name, entry->document,
+                                       is_new ? "prepare" : "measure", MEASURE_SECONDS);
     submit_job(table, key, MEASURE_DEADLINE, work, run_storage_query_in_worker, wire_json_free,
                on_storage_measured);
 }
@@ -648,9 +663,7 @@ static gboolean unregister_removed_storages(StorageTable *table)
         alarms_clear(table->agent->alarms, PROBLEM_SAN_PATHS, entry->name);
         inventory_remove_object(table->agent->inventory, OBJECT_STORAGE, entry->name);
 
-        StorageJob *work = storage_job_new(entry, "leave", LIST_SECONDS);
-        submit_job(table, entry->name, VOLUMES_DEADLINE, work, run_storage_query_in_worker,
-                   wire_json_free, NULL);
+        leave_storage(table, entry->name, entry->document);
         HASH_REMOVE(entry);
     }
     return g_hash_table_size(table->entries) < before;
@@ -866,7 +879,7 @@ void storage_table_reply_with_details(Request *request)
     }
 
     g_autofree char *key = g_strdup_printf("storage %s", name);
-    StorageJob *work = storage_job_new(entry, "list", LIST_SECONDS);
+    StorageJob *work = storage_job_new(entry->name, entry->document, "list", LIST_SECONDS);
     work->uri = g_strdup(table->agent->config->libvirt_uri);
     work->request = request;
     submit_job(table, key, VOLUMES_DEADLINE, work, run_list_volumes, wire_json_free,

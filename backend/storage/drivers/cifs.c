@@ -186,8 +186,7 @@ static gboolean cifs_get_usage(const StorageConfig *storage, StorageUsage *usage
     return storage_driver_dir.get_usage(storage, usage, error);
 }
 
-/* Unmounts the share. If it is in use, only its second mount (with locks) goes away. The
- * settings file is removed so that adding the storage again recreates the second mount. */
+/* The settings file is removed so that adding the storage again recreates the second mount. */
 static gboolean cifs_deactivate(const StorageConfig *storage, GError **error)
 {
     g_autofree char *digest_path = g_strdup_printf(SETTINGS_FILE, storage->name);

@@ -62,11 +62,9 @@ static char *find_mount(const char *path, gboolean below)
 {
     g_autoptr(GPtrArray) mounts = mounts_read(NULL);
     const char *found = NULL;
-    size_t length = strlen(path);
 
     PTR_EACH (const Mount, mount, mounts)
-        if (g_str_has_prefix(mount->path, path) &&
-            (!mount->path[length] || (below && mount->path[length] == '/')))
+        if (below ? path_is_within(mount->path, path) : g_str_equal(mount->path, path))
             found = mount->path;
     return g_strdup(found);
 }
@@ -77,17 +75,27 @@ static gboolean is_path_mounted(const char *path)
     return found != NULL;
 }
 
-gboolean remote_unmount_network_storage(const StorageConfig *storage, GError **error)
+/* With `is_lazy`, a mount that is busy or has lost its server goes too. */
+static gboolean unmount_share(const StorageConfig *storage, gboolean is_lazy, GError **error)
 {
     g_autofree char *top = storage_files_root_path(storage);
     for (;;) {
         g_autofree char *path = find_mount(top, TRUE);
-        const char *argv[] = {"umount", "--no-canonicalize", "--", path, NULL};
         if (!path)
             return TRUE;
-        if (!program_run(argv, UNMOUNT_SECONDS, NULL, error))
+
+        /* The helper umount.nfs would ask the server. */
+        const char *lazy[] = {
+            "umount", "--no-canonicalize", "--lazy", "--internal-only", "--", path, NULL};
+        const char *plain[] = {"umount", "--no-canonicalize", "--", path, NULL};
+        if (!program_run(is_lazy ? lazy : plain, UNMOUNT_SECONDS, NULL, error))
             return FALSE;
     }
+}
+
+gboolean remote_unmount_network_storage(const StorageConfig *storage, GError **error)
+{
+    return unmount_share(storage, TRUE, error);
 }
 
 /* The kernel's mount table normalizes the source, so a file next to the mount point records the
@@ -117,7 +125,7 @@ gboolean remote_ensure_share_mounted(const StorageConfig *storage, const char *s
     if (is_mounted_from(path, source_file, source))
         return TRUE;
 
-    if (!remote_unmount_network_storage(storage, error))
+    if (!unmount_share(storage, FALSE, error))
         return wire_fail_prefix(
             error, "storage %s: cannot unmount its previous source: ", storage->name);
 

@@ -25,7 +25,8 @@ gboolean remote_ensure_share_mounted(const StorageConfig *storage, const char *s
                                                        const char *source, const char *path,
                                                        GError **error),
                                      GError **error);
-/* Implements StorageDriver.deactivate. */
+/* Implements StorageDriver.deactivate. Files that are open stay usable until they are closed.
+ */
 gboolean remote_unmount_network_storage(const StorageConfig *storage, GError **error);
 
 /* Calls activate() for get_usage(). A mounted storage whose server is gone fails with a
