@@ -76,6 +76,7 @@ def explains(what, rpc, guest, cause, culprit=None, **params):
     answer = {}
 
     def is_right():
+        answer.clear()
         answer.update(rpc.call("guest.why", guest=guest, **params))
         first = answer["culprits"][0]["name"] if answer["culprits"] else None
         return answer["cause"] == cause and (culprit in (first or "") if culprit else first is None)
