@@ -359,7 +359,11 @@ static gboolean run_set_expected_votes(ClusterTask *work, GError **error)
 
     if (work->failure)
         return wire_pass(error, &work->failure);
-    return ok;
+    if (!ok)
+        return FALSE;
+
+    /* corosync answers before the new votes have reached any node. */
+    return cluster_task_await_quorum(work, error);
 }
 
 /* ---- task kinds ---- */

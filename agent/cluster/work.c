@@ -89,6 +89,41 @@ void cluster_task_await_vote(const ClusterTask *work, const char *node)
              node);
 }
 
+/* Returns the name (g_free) of a member whose agent says that it has no quorum, or NULL. */
+static char *find_member_without_quorum(const ClusterTask *work)
+{
+    g_autoptr(json_t) status =
+        task_call_agent(work->request, "cluster.status", json_object(), NULL);
+    if (!cluster_status_result(status).quorate)
+        return g_strdup(work->node);
+
+    WIRE_EACH (member_item, node, cluster_status_result(status).nodes) {
+        if (!node.member || g_str_equal(node.name, work->node))
+            continue;
+
+        g_autoptr(json_t) theirs =
+            task_call_node(work->request, node.name, "cluster.status", json_object(), NULL);
+        if (theirs && !cluster_status_result(theirs).quorate)
+            return g_strdup(node.name);
+    }
+    return NULL;
+}
+
+gboolean cluster_task_await_quorum(const ClusterTask *work, GError **error)
+{
+    enum { QUORUM_SECONDS = 30 };
+    Waiter waiter = waiter_with_retry_timeout(work->job, QUORUM_SECONDS, G_USEC_PER_SEC / 10);
+    for (;;) {
+        g_autofree char *node = find_member_without_quorum(work);
+        if (!node)
+            return TRUE;
+        if (!wait_before_retry(&waiter))
+            return wait_fail(&waiter, error,
+                             "%s still has no quorum after %d s: see 'gantry cluster status'",
+                             node, QUORUM_SECONDS);
+    }
+}
+
 gboolean cluster_task_add_node(ClusterTask *work, GError **error)
 {
     const ClusterAddParams params = cluster_add_params(work->request->params);

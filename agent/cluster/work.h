@@ -34,6 +34,9 @@ gboolean cluster_task_add_node_to_conf(CorosyncText *conf, const char *name,
 
 /* Waits until a node that has joined votes in the store. Warns if that takes too long. */
 void cluster_task_await_vote(const ClusterTask *work, const char *node);
+/* Waits until each member's agent that answers knows of the quorum, and so accepts a change.
+ * Fails with WIRE_ERROR_TIMEOUT. */
+gboolean cluster_task_await_quorum(const ClusterTask *work, GError **error);
 
 /* The tasks below, except the removal of a node, expect work->base and work->target loaded. */
 gboolean cluster_task_add_node(ClusterTask *work, GError **error);
