@@ -272,10 +272,11 @@ static gboolean send_disk(Sender *sender, guint index, const GuestTracking *trac
     sender->out.expected = sender_get_volume_by_index(sender, index)->size;
 
     if (disk && disk->open && !disk->clean)
-        return send_blocks(
-            sender, index,
-            (StorageDelta){socket, disk->name, disk->tracked ? tracking->before : NULL},
-            disk->size, error);
+        return send_blocks(sender, index,
+                           (StorageDelta){socket, disk->name,
+                                          disk->tracked ? tracking->before : NULL,
+                                          .activator = tracking->activator},
+                           disk->size, error);
     if (disk && disk->open)
         sender_update_replicated_disk(sender, index,
                                       (ReplicatedDisk){.extent = (gint64)disk->size});

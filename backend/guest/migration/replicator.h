@@ -4,6 +4,7 @@
 #pragma once
 
 #include "backend/guest/driver.h"
+#include "backend/storage/block/disk_io.h"
 #include "backend/wire/struct.h"
 
 /* A guest without its disks. The description owns all members. */
@@ -40,6 +41,7 @@ typedef struct GuestTracking {
     const char *bitmap; /* dirty bitmap to create; NULL: the VM will never run here again */
     /* Read the disks while the VM writes; a later pass makes the copy consistent. */
     gboolean mirror;
+    DiskActivator activator; /* output, for the readers in read() */
     GuestTrackedDisk *disks;
     guint count;
     const char *scratch; /* directory for old blocks that the VM overwrites during the read */

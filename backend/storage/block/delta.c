@@ -152,8 +152,9 @@ static gboolean send_changed_chunks(DiskReader *reader, const StorageDelta *delt
 
 gboolean storage_delta_send(const StorageDelta *delta, StorageStream *stream, GError **error)
 {
-    const DiskServer server = {delta->socket, delta->name, stream->channel->what,
-                               .job = stream->channel->job, .is_volume = TRUE};
+    const DiskServer server = {delta->socket,         delta->name,
+                               stream->channel->what, .job = stream->channel->job,
+                               .is_volume = TRUE,     .activator = delta->activator};
     g_auto(DiskReader) reader = {0};
     g_autofree guint8 *bytes = g_malloc(CHUNK);
     gboolean is_new = !delta->bitmap && !delta->digests;

@@ -5,6 +5,7 @@
  * with the copy first sends a digest of each STORAGE_DELTA_CHUNK. All functions block. */
 #pragma once
 
+#include "backend/storage/block/disk_io.h"
 #include "backend/storage/stream.h"
 
 #define STORAGE_DELTA_CHUNK (1u << 20)
@@ -17,6 +18,7 @@ typedef struct {
     const GByteArray *digests;
     gboolean grows;    /* the receiver's copy is smaller than this disk and must grow */
     guint64 copy_size; /* in bytes, if the copy may be larger: the rest of it is zeroed */
+    DiskActivator activator;
 } StorageDelta;
 
 gboolean storage_delta_send(const StorageDelta *delta, StorageStream *stream, GError **error);

@@ -181,21 +181,34 @@ static int on_nbd_block_status(void *user, const char *context, uint64_t offset,
     return 0;
 }
 
+static gboolean query_block_status(DiskReader *reader, guint64 offset)
+{
+    const nbd_extent_callback callback = {.callback = on_nbd_block_status, .user_data = reader};
+    const guint64 length = MIN(reader->size - offset, MAP_PIECE);
+    return nbd_block_status(reader->nbd, length, offset, callback, 0) == 0;
+}
+
 /* Loads the block status map from `query_from` on. The map begins at offset; the range before
  * `query_from` is not needed and is left empty. */
 static gboolean load_extent_map(DiskReader *reader, guint64 offset, guint64 query_from,
                                 GError **error)
 {
-    const nbd_extent_callback callback = {.callback = on_nbd_block_status, .user_data = reader};
     g_array_set_size(reader->map, 0);
     reader->map_begin = offset;
     reader->map_end = query_from;
 
     if (!job_may_continue(reader->server.job, error))
         return FALSE;
-    if (nbd_block_status(reader->nbd, MIN(reader->size - query_from, MAP_PIECE), query_from,
-                         callback, 0) < 0 ||
-        reader->map_end <= query_from)
+
+    const DiskActivator *activator = &reader->server.activator;
+    gboolean answered = query_block_status(reader, query_from);
+    if (!answered && nbd_get_errno() == EPERM && activator->activate) {
+        if (!activator->activate(activator->user, error))
+            return FALSE;
+        answered = query_block_status(reader, query_from);
+    }
+
+    if (!answered || reader->map_end <= query_from)
         return fail_nbd(&reader->server, "queried for its block status", 0, error);
 
     storage_extents_sort(reader->map);

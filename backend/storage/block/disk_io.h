@@ -11,6 +11,14 @@
 
 #define DISK_ZERO_BLOCK (64u << 10) /* bytes; the unit in which copies look for zeros */
 
+/* At the end of a migration, QEMU makes the VM's disks inactive, also under an export. From
+ * QEMU 10 on, it then refuses to say which blocks have changed. This makes them active again.
+ */
+typedef struct {
+    gboolean (*activate)(gpointer user, GError **error);
+    gpointer user;
+} DiskActivator;
+
 /* An NBD export to connect to. Must outlive the reader or writer that uses it. */
 typedef struct {
     const char *socket; /* path of the server's Unix socket */
@@ -18,8 +26,9 @@ typedef struct {
     const char *what;   /* for messages: "vda" */
     guint chunk_size;   /* bytes per chunk if the disk is read for a backup, else 0 */
     const Job *job;
-    double from, to;    /* this copy's range of the job's progress, in percent */
-    gboolean is_volume; /* report every I/O error as WIRE_ERROR_STORAGE */
+    double from, to;         /* this copy's range of the job's progress, in percent */
+    gboolean is_volume;      /* report every I/O error as WIRE_ERROR_STORAGE */
+    DiskActivator activator; /* zeroed unless the VM is migrating */
 } DiskServer;
 
 /* Reports to the job that `done` of `size` bytes are finished. verb: "saving". */

@@ -16,8 +16,8 @@ DIRTIER = r"printf '\372\270\0\20\216\330\377\6\0\0\5\0\1\75\0\220\162\362\353\3
 MIB = 1 << 20
 
 
-def filled(site, name, storage, mebibytes):
-    site.vm(name, storage, "64M")
+def filled(site, name, storage, mebibytes, size="64M"):
+    site.vm(name, storage, size)
     path, = site.disks("node1", name).values()
     site.lab.sh(f"{DIRTIER} >/run/sector; qemu-io -c 'write 0 {mebibytes}M' -c 'write -s /run/sector 0 512' $1", path)
     return path
@@ -67,6 +67,24 @@ def busy(site, storage="local"):
 
 def busy_on_btrfs(site):
     busy(site, "fast")
+
+
+def ends_during_a_pass(site):
+    """The pass asks QEMU for the changes in the second GiB only after the memory has arrived."""
+    path = filled(site, "midway", "local", 1, "2G")
+    start_busy(site, "midway")
+    task = site.call("node1", "guest.migrate", guest="midway", node="node2", bandwidth=1, downtime=1)["task"]
+    lib.until(lambda: site.record("node2", "midway").get("mirrored"), "the mirror has begun")
+
+    def has_arrived(where):
+        return not site.lab.try_run("qemu-io", "-rUc", f"read -P 7 {where}", path, node="node2").returncode
+    site.write("node1", "midway", 7, "1M 16M")
+    lib.until(lambda: has_arrived("1M 64K"), "a pass is under way")
+    site.write("node1", "midway", 7, "1500M 64K")
+    site.lab.virsh("migrate-setmaxdowntime", "midway", "10000")
+    same("a VM whose memory arrives during a pass migrates", None, site.call("node1", "task.wait", task=task)["error"])
+    site.run("node2", "guest stop midway")
+    check("with the writes of that pass, and the later ones", has_arrived("1M 16M") and has_arrived("1500M 64K"))
 
 
 def outruns_mirror(site):
@@ -145,7 +163,8 @@ def cut(site):
 
 def test(lab):
     site = Replicas(lab)
-    for part in kernel_lab.chosen(busy, busy_on_btrfs, outruns_mirror, network, io_thread, stall, cut):
+    for part in kernel_lab.chosen(busy, busy_on_btrfs, ends_during_a_pass, outruns_mirror, network, io_thread, stall,
+                                  cut):
         part(site)
 
 

@@ -273,6 +273,18 @@ static gboolean export_and_read_disks(KvmFleecing *frozen, const GuestTracking *
     return tracking->read(tracking, socket, tracking->job, error);
 }
 
+/* Only the replicated disks: the target has files of its own for these. */
+static gboolean activate_exported_disks(gpointer user, GError **error)
+{
+    const KvmFleecing *frozen = user;
+    PTR_EACH (const KvmFleecingDisk, disk, frozen->disks) {
+        json_t *arguments = json_pack("{s:s,s:b}", "node-name", disk->node, "active", 1);
+        if (!kvm_monitor_run(frozen->domain, "blockdev-set-active", arguments, error))
+            return FALSE;
+    }
+    return TRUE;
+}
+
 /* Reads the disks of a migrating VM, which need no copy-before-write filter. The
  * journal lets recovery stop the NBD server if the VM resumes here after all. */
 static gboolean read_disks_of_migrating_vm(KvmFleecing *frozen, const GuestTracking *tracking,
@@ -337,7 +349,11 @@ static gboolean read_disks_with_change_tracking(const GuestSettings *settings,
         return tracking->read(tracking, NULL, tracking->job, error);
     if (!migrates)
         return read_disks_at_point_in_time(&frozen, tracking, error);
-    return read_disks_of_migrating_vm(&frozen, tracking, error);
+
+    tracking->activator = (DiskActivator){activate_exported_disks, &frozen};
+    const gboolean ok = read_disks_of_migrating_vm(&frozen, tracking, error);
+    tracking->activator = (DiskActivator){0};
+    return ok;
 }
 
 const GuestReplicator guest_replicator_kvm = {.snapshot_prefix = KVM_SNAPSHOT_PREFIX,
