@@ -79,8 +79,8 @@ def nfs(lab, rpc, source):
 
     image = "nas:vm-901-disk-0.raw"
     lab.sh("touch /run/bound && mount --bind /run/gantry/storage/nas/images/vm-901-disk-0.raw /run/bound")
-    holds("a volume that is bound elsewhere by hand is in use", "a file system mounted there",
-          rpc.refusal("volume.delete", volume=image, confirm=image))
+    refused("a volume that is bound elsewhere by hand is in use", "busy", "a file system mounted there", rpc,
+            "volume.delete", volume=image, confirm=image)
     lab.run("umount", "/run/bound")
 
     told = rpc.refusal("storage.add", **export("stock"))
