@@ -50,7 +50,8 @@ WIRE_STRUCT(MigrationPlan, migration_plan, MIGRATION_PLAN)
     X(JSON, kept) X(STRING, detour)
 WIRE_STRUCT(MigrationResult, migration_result, MIGRATION_RESULT)
 
-/* An item of `kept` in a migration's plan or result: a copied volume that stays here too. */
-#define MIGRATION_KEPT(X) X(STRING, path) X(STRING, why)
+/* An item of `kept` in a migration's plan or result: a copied volume that stays here too.
+ * unchecked: it stays because the search for its other users failed. */
+#define MIGRATION_KEPT(X) X(STRING, path) X(STRING, why) X(BOOLEAN, unchecked)
 WIRE_STRUCT(MigrationKept, migration_kept, MIGRATION_KEPT)
 /* clang-format on */

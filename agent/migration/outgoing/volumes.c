@@ -268,13 +268,14 @@ void outgoing_migration_warn_unused_disks(const Outgoing *outgoing)
     }
 }
 
-/* why may be NULL. */
+/* why: the reason why their users are unknown; NULL if nobody has asked yet. */
 static json_t *keep_all_paths(const GPtrArray *paths, const char *why)
 {
     json_t *kept = json_array();
-    PTR_EACH (const char, path, paths)
-        json_array_append_new(kept,
-                              migration_kept_json(&(MigrationKept){.path = path, .why = why}));
+    PTR_EACH (const char, path, paths) {
+        const MigrationKept file = {.path = path, .why = why, .unchecked = why != NULL};
+        json_array_append_new(kept, migration_kept_json(&file));
+    }
     return kept;
 }
 
@@ -315,6 +316,12 @@ json_t *outgoing_migration_list_kept_volumes(const Outgoing *outgoing)
     return outgoing_find_kept_paths(outgoing->settings, &query);
 }
 
+static void report_leftover(const Outgoing *outgoing, const char *path, const char *why)
+{
+    job_fall_short(outgoing->job, "the guest is on %s, but its old %s stays on %s: %s",
+                   outgoing->route.node, path, outgoing->route.local_node, why);
+}
+
 /* Deletes a migrated volume on the source; if volume is NULL, the guest's directory at path. */
 static void release_volume(const Outgoing *outgoing, const json_t *kept, const char *path,
                            const JournalVolume *volume)
@@ -322,7 +329,11 @@ static void release_volume(const Outgoing *outgoing, const json_t *kept, const c
     g_autoptr(GError) error = NULL;
     const MigrationKept one = migration_kept(wire_array_find(kept, "path", path));
     if (one.path) {
-        job_log(outgoing->job, "%s stays on this node: %s", path, one.why);
+        if (one.unchecked)
+            report_leftover(outgoing, path, one.why);
+        else
+            job_log(outgoing->job, "%s stays on this node: %s", path, one.why);
+
         g_autofree char *name = volume && volume->storage
                                     ? g_strconcat(volume->storage, ":", volume->volume, NULL)
                                     : NULL;
@@ -340,8 +351,7 @@ static void release_volume(const Outgoing *outgoing, const json_t *kept, const c
     if (removed)
         job_log(outgoing->job, "removed %s, which is on %s now", path, outgoing->route.node);
     else
-        job_fall_short(outgoing->job, "the guest is on %s, but its old %s stays on %s: %s",
-                       outgoing->route.node, path, outgoing->route.local_node, error->message);
+        report_leftover(outgoing, path, error->message);
     if (!error && volume && volume->storage)
         guest_volume_clear_owner(outgoing->request, volume->storage, volume->volume);
 }

@@ -150,6 +150,16 @@ def stall(site):
     same("a copy outlasts a target that stalls for 40 s", None, site.call("node1", "task.wait", task=task)["error"])
 
 
+def silent_third_node(site):
+    path = filled(site, "leaver", "local", 1)
+    site.lab.fault("stop", "gantryd", "node3")
+    ended = site.attempt("node1", "guest migrate leaver node2 --with-disks --yes")
+    site.lab.fault("cont", "gantryd", "node3")
+    lib.fails("a migration that cannot ask all nodes about its old disk is not whole", ended)
+    holds("and names that disk", f"its old {path} stays on node1", ended.stdout + ended.stderr)
+    same("which is still there", site.digest("node1", path), site.digest("node2", path))
+
+
 def cut(site):
     path = filled(site, "cut", "local", 40)
     task = begin_first_copy(site, "cut", path, 2)
@@ -164,7 +174,7 @@ def cut(site):
 def test(lab):
     site = Replicas(lab)
     for part in kernel_lab.chosen(busy, busy_on_btrfs, ends_during_a_pass, outruns_mirror, network, io_thread, stall,
-                                  cut):
+                                  silent_third_node, cut):
         part(site)
 
 
