@@ -11,7 +11,7 @@ def test(lab):
     lab("ceph", "node1")
     sessions = {node: PatientRpc(lab, node) for node in ("node1", "node2")}
     sessions["node1"].call("storage.add", storage="rbd", kind="rbd", pool="rbd")
-    site = Site(lab, sessions, lab("image").split()[-1] + "/rootfs.tar", "/opt/gantry/src/tests/e2e")
+    site = Site(lab, sessions, lab("image").split()[-1] + "/rootfs.tar", "/opt/gantry/src/tests/e2e/guests")
     Walk(site, "rbd", OPERATIONS + [walk_steps.migrate] * 4, mixed=True).run(lib.rounds(300, 35))
 
 
