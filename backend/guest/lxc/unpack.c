@@ -10,6 +10,7 @@
 #include "backend/base/text.h"
 #include "backend/base/wait.h"
 #include "backend/storage/image/image.h"
+#include "backend/storage/lock.h"
 #include "backend/wire/remedy.h"
 
 #include <fcntl.h>
@@ -43,38 +44,69 @@ static guint64 find_root_subid_range(const char *path, guint64 *free)
     return own;
 }
 
+typedef struct {
+    guint64 users, groups; /* the starts of root's ranges, or 0 */
+    guint64 free;          /* the start of a new range */
+} RootRanges;
+
+static RootRanges read_root_ranges(void)
+{
+    RootRanges ranges = {.free = FIRST_MIN};
+    ranges.users = find_root_subid_range("/etc/subuid", &ranges.free);
+    ranges.groups = find_root_subid_range("/etc/subgid", &ranges.free);
+    return ranges;
+}
+
+/* usermod replaces one file after the other. Under this lock, both or neither are new. */
+static StorageLock *lock_subids(GError **error)
+{
+    return storage_lock_acquire("subordinate-ids", FALSE, error);
+}
+
 gboolean lxc_subid_range_propose_if_none(LxcSubidRange *mapping)
 {
-    guint64 free = FIRST_MIN;
-    guint64 users = find_root_subid_range("/etc/subuid", &free),
-            groups = find_root_subid_range("/etc/subgid", &free);
-    *mapping = (LxcSubidRange){(uid_t)free, LXC_MAPPED_IDS};
-    return !users && !groups;
+    g_autoptr(StorageLock) lock = lock_subids(NULL);
+    const RootRanges ranges = read_root_ranges();
+    *mapping = (LxcSubidRange){(uid_t)ranges.free, LXC_MAPPED_IDS};
+    return !ranges.users && !ranges.groups;
+}
+
+static gboolean reserve_range_if_none(const Job *job, GError **error)
+{
+    g_autoptr(StorageLock) lock = lock_subids(error);
+    if (!lock)
+        return FALSE;
+
+    const RootRanges ranges = read_root_ranges();
+    if (ranges.users || ranges.groups)
+        return TRUE;
+
+    g_autofree char *range = g_strdup_printf("%" G_GUINT64_FORMAT "-%" G_GUINT64_FORMAT,
+                                             ranges.free, ranges.free + LXC_MAPPED_IDS - 1);
+    const char *words[] = {"usermod", "--add-subuids", range, "--add-subgids",
+                           range,     "root",          NULL};
+    if (!program_run(words, USERMOD_SECONDS, NULL, error))
+        return FALSE;
+
+    job_log(job, "reserved the ID range %s for containers in /etc/subuid and /etc/subgid",
+            range);
+    return TRUE;
 }
 
 gboolean lxc_subid_range_ensure(LxcSubidRange *mapping, const Job *job, GError **error)
 {
-    guint64 free = FIRST_MIN;
-    guint64 users = find_root_subid_range("/etc/subuid", &free),
-            groups = find_root_subid_range("/etc/subgid", &free);
-
-    if (!users && !groups) {
-        g_autofree char *range = g_strdup_printf("%" G_GUINT64_FORMAT "-%" G_GUINT64_FORMAT,
-                                                 free, free + LXC_MAPPED_IDS - 1);
-        const char *words[] = {"usermod", "--add-subuids", range, "--add-subgids",
-                               range,     "root",          NULL};
-        if (!program_run(words, USERMOD_SECONDS, NULL, error))
+    RootRanges ranges = read_root_ranges();
+    if (!ranges.users || !ranges.groups) {
+        if (!reserve_range_if_none(job, error))
             return FALSE;
-        job_log(job, "reserved the ID range %s for containers in /etc/subuid and /etc/subgid",
-                range);
-        users = groups = free;
+        ranges = read_root_ranges();
     }
 
-    if (users != groups)
+    if (!ranges.users || ranges.users != ranges.groups)
         return wire_fail(error, WIRE_ERROR_CONFIG,
                          "/etc/subuid and /etc/subgid give root different ID ranges: use the "
                          "same 65536 IDs in both, such as root:100000:65536");
-    *mapping = (LxcSubidRange){(uid_t)users, LXC_MAPPED_IDS};
+    *mapping = (LxcSubidRange){(uid_t)ranges.users, LXC_MAPPED_IDS};
     return TRUE;
 }
 

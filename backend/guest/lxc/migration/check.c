@@ -75,11 +75,17 @@ void lxc_check_idmap(const char *lines, const char *subuid, const char *subgid,
 /* Returns NULL if the program is not installed, in which case root may map any IDs. */
 static char *read_subids(const char *program, const char *path)
 {
+    g_autofree char *found = g_find_program_in_path(program);
+    if (!found)
+        return NULL;
+
+    /* In this order, since another arrival may be reserving the range. */
     LxcSubidRange next;
-    g_autofree char *found = g_find_program_in_path(program), *text = io_read_text("%s", path);
-    if (found && lxc_subid_range_propose_if_none(&next))
+    const gboolean has_none = lxc_subid_range_propose_if_none(&next);
+    g_autofree char *text = io_read_text("%s", path);
+    if (has_none)
         return g_strdup_printf("%s\nroot:%u:%u", text ? text : "", next.first, next.count);
-    return found ? g_strdup(text ? text : "") : NULL;
+    return g_strdup(text ? text : "");
 }
 
 static void check_idmap(LxcHandle *handle, MigrationVerdict *verdict)
