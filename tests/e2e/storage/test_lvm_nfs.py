@@ -77,7 +77,7 @@ def nfs(lab, rpc, source):
     done("a container's root is made there", rpc, "volume.create", storage="nas", name="ct-902-disk-0", size=MIB,
          format="tree")
 
-    image = "nas:vm-901-disk-0.raw"
+    image = "nas:images/vm-901-disk-0.raw"
     lab.sh("touch /run/bound && mount --bind /run/gantry/storage/nas/images/vm-901-disk-0.raw /run/bound")
     refused("a volume that is bound elsewhere by hand is in use", "busy", "a file system mounted there", rpc,
             "volume.delete", volume=image, confirm=image)
