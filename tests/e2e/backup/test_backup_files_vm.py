@@ -15,7 +15,8 @@ from making import IMAGES, MIB, inside
 WORK = "/srv/local/work"
 # A node has a kernel, which libguestfs takes for its appliance. Those of the lab have none.
 KERNEL = f"""mkdir {WORK} && cd {WORK} && dpkg -x "$1" kernel && mkdir -p /lib/modules &&
-cp -a kernel/boot/vmlinuz-* /boot && cp -a kernel/lib/modules/* /lib/modules && depmod "$(ls kernel/lib/modules)" """
+modules=$(find kernel -type d -path '*/lib/modules' -prune) &&
+cp -a kernel/boot/vmlinuz-* /boot && cp -a "$modules"/* /lib/modules && depmod "$(ls "$modules")" """
 # libguestfs makes the disks too: this kernel has no device mapper.
 DISKS = """
 run
