@@ -30,7 +30,8 @@ def test(lab):
     becomes("the container runs", "running", lambda: rpc.state("c1"))
     hang_a_process(lab)
 
-    refused("a pause gives up", "timeout", "could not be paused within 60 s, and runs on", rpc, "guest.pause", guest="c1")
+    refused("a pause gives up", "timeout", "could not be paused within 60 s, and runs on",
+            rpc, "guest.pause", guest="c1")
     same("and thaws the container", "0", lab.run("cat", f"{GROUP}/cgroup.freeze"))
     same("which liblxc knows", "RUNNING", lab.lxc_state("c1"))
 
