@@ -45,8 +45,10 @@ def opt_in(site):
     same("without --format, a disk from an image is raw", ["raw"], formats(Guest(site, "twin")))
     Guest(site, "twin").delete()
     site.must("guest.disk_add", guest="web", storage="local", size=4 * MIB)
-    site.must("guest.disk_move", guest="web", disk="sdb", storage="lvm", format="qcow2")
-    same("so are new and moved ones", ["raw"] * 2, formats(guest))
+    refused("a move that asks for qcow2 is refused", "params", "cannot hold qcow2", rpc, "guest.disk_move", guest="web",
+            disk="sdb", storage="lvm", format="qcow2")
+    site.must("guest.disk_move", guest="web", disk="sdb", storage="lvm")
+    same("new and moved disks are raw", ["raw"] * 2, formats(guest))
     backup = site.must("backup.run", guest="web", storage="local")["result"]["backup"]
     site.must("backup.restore", backup=backup, storage="local", name="twin", to="lvm")
     same("and so are restored ones", ["raw"] * 2, formats(Guest(site, "twin")))
