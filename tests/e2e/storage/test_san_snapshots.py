@@ -62,9 +62,10 @@ def opt_in(site):
     same("a raw disk into which its guest has written a qcow2 header stays raw", ("raw", 8 * MIB),
          tuple(site.listed()[os.path.basename(device)][key] for key in ("format", "size")))
     refused("and gets no snapshot", "state", "only qcow2 disks", rpc, "guest.snapshot", guest="web", name="one")
-    lab.run("lvcreate", "-qy", "-an", "-Zn", "--size", "4M", "--name", "vm-100-disk-9.qcow2", "big")
+    foreign = re.sub(r"-disk-.*", "-disk-9.qcow2", os.path.basename(device))
+    lab.run("lvcreate", "-qy", "-an", "-Zn", "--size", "4M", "--name", foreign, "big")
     task = done("a volume that is named like Proxmox VE's qcow2 is attached", rpc, "guest.disk_attach", guest="web",
-                volume="lvm:vm-100-disk-9.qcow2")
+                volume=f"lvm:{foreign}")
     holds("with a warning", "as a raw disk", warnings(task))
 
     site.must("guest.start", guest="web")
