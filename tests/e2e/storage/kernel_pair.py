@@ -11,6 +11,7 @@ import socket
 import subprocess
 import sys
 import tempfile
+import threading
 import uuid
 
 import kernel_lab
@@ -64,6 +65,14 @@ def join(lab):
     lab.run("gantry", "-H", "node1", "cluster", "join", "--yes", "node2")
 
 
+def drain_after(kernel, end):
+    """A kernel whose cable's queue is full spins in its network driver, and runs nothing else."""
+    kernel.wait()
+    end.setblocking(True)
+    while True:
+        end.recv(1)
+
+
 def boot_both():
     with tempfile.TemporaryDirectory(dir="/var/tmp") as keys:
         subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", f"{keys}/key"], check=True)
@@ -74,6 +83,7 @@ def boot_both():
             settings = dict(KERNEL_LAB_NODE=node, KERNEL_LAB_LINK=str(link), KERNEL_LAB_KEY=f"{keys}/key")
             kernels.append(subprocess.Popen([kernel_lab.BOOT, sys.executable, os.path.realpath(sys.argv[0])],
                                             pass_fds=[link], env={**os.environ, **settings}))
+            threading.Thread(target=drain_after, args=(kernels[-1], end), daemon=True).start()
         try:
             return kernels[0].wait()
         finally:
