@@ -56,13 +56,8 @@ static gboolean archive_exists(const BackupStore *dumps, const char *name)
 }
 
 BackupStore *backup_create_vzdump_staging_store(const TaskRequest *request, BackupStore *dumps,
-                                                const char *group, GError **error)
+                                                GError **error)
 {
-    /* Archive names count in whole seconds, so wait if this second's name is taken. */
-    g_autofree char *last = vzdump_archive_name(group, wire_now_unix_seconds());
-    if (archive_exists(dumps, last))
-        g_usleep(G_USEC_PER_SEC);
-
     g_autofree char *path = vzdump_staging_directory(request, dumps, error);
     if (!path)
         return NULL;

@@ -15,11 +15,10 @@ gboolean backup_format_is_vzdump(const char *format);
 BackupStore *backup_open_store_for_format(const json_t *storages, const char *storage,
                                           const char *format, gboolean create, GError **error);
 
-/* Creates the task's staging datastore for a backup of that group, next to the archives of
- * `dumps` or on the task's scratch storage. The task must have a journal, so that a recovery
- * removes it. */
+/* Creates the task's staging datastore, next to the archives of `dumps` or on the task's
+ * scratch storage. The task must have a journal, so that a recovery removes it. */
 BackupStore *backup_create_vzdump_staging_store(const TaskRequest *request, BackupStore *dumps,
-                                                const char *group, GError **error);
+                                                GError **error);
 /* Writes the archive for the staged backup that `result` names, and updates result to name the
  * archive. */
 gboolean backup_write_vzdump_from_staging(BackupStore *stage, BackupStore *dumps,

@@ -19,6 +19,7 @@ agent_sources += files(
   'job/destination.c',
   'job/jobs.c',
   'job/usual_place.c',
+  'last_time.c',
   'key/methods.c',
   'key/needs.c',
   'live/begin.c',

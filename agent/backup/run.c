@@ -4,6 +4,7 @@
 #include "agent/backup/halt.h"
 #include "agent/backup/hook.h"
 #include "agent/backup/job/usual_place.h"
+#include "agent/backup/last_time.h"
 #include "agent/backup/recovery/site_namespaces.h"
 #include "agent/backup/selection.h"
 #include "agent/backup/settings.h"
@@ -252,7 +253,7 @@ static gboolean back_up_to_store(const TaskRequest *request, BackupStore *store,
 {
     const BackupRunParams params = backup_run_params(request->params);
     const RunExtras extras = run_extras(request->params);
-    g_autoptr(BackupWriter) writer = backup_writer_new(store, group, job, error);
+    g_autoptr(BackupWriter) writer = backup_begin_after_last(store, group, job, error);
     if (!writer)
         return FALSE;
     job_log(job, "writing the backup %s to %s", backup_writer_get_backup_name(writer),
@@ -340,8 +341,7 @@ static gboolean back_up_to_vzdump(const TaskRequest *request, BackupStore *dumps
     if (!job_save_journal(job, begun, error))
         return FALSE;
 
-    g_autoptr(BackupStore) stage =
-        backup_create_vzdump_staging_store(request, dumps, group, error);
+    g_autoptr(BackupStore) stage = backup_create_vzdump_staging_store(request, dumps, error);
     if (!stage)
         return FALSE;
     if (!back_up_to_store(request, stage, group, job, result, error))

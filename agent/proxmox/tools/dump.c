@@ -331,11 +331,6 @@ static int move_archive_to_destination(const Dump *dump, const char *archive, co
     if (!dump->tool->command.quiet)
         (void)printf("INFO: creating vzdump archive '%s'\nINFO: Finished Backup of VM %s\n",
                      target, vmid);
-
-    /* Wait for the next second: archive names have a resolution of one second, and after the
-     * move the storage no longer knows that this name is taken. */
-    if (!g_str_equal(archive, target))
-        g_usleep((gulong)(G_USEC_PER_SEC - g_get_real_time() % G_USEC_PER_SEC));
     return dump->keep ? prune_archives(dump, target) : 0;
 }
 

@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 """test_backup_file_versions.py - a file is found in a guest's backups, compared, put back and taken away again, by
 command and in the tab Files. test_backup_files_vm.py has the backups of VMs."""
+import time
+
 import applications
 import buckets
 import lib
@@ -244,6 +246,18 @@ def other_storages(lab):
     rpc.call("storage.remove", storage="pbs", confirm="pbs")
 
 
+def names_across_storages(lab):
+    container(lab, "quick")
+    first = save(lab, "quick")
+    # Backups that take under a second get names that are ahead of the clock.
+    ahead = first.rsplit("/", 1)[0] + time.strftime("/%FT%TZ", time.gmtime(time.time() + 200))
+    lab.sh("cd /var/lib/libvirt/images/backup; mv $1 $2", first, ahead)
+
+    here, there = save(lab, "quick"), save(lab, "quick", "echo late >/etc/wiki/late", "fast")
+    check("a backup is dated after the last one, which is on another storage", ahead < here < there, (here, there))
+    lib.succeeds("so its name finds it", put_back(lab, there, "/etc/wiki/late"))
+
+
 def block_volume(lab):
     rpc = lab.rpc()
     container(lab, "block")
@@ -410,4 +424,5 @@ def the_tab(lab):
 
 
 lib.run_cases([through_time, unusual_names, many_matches, putting_back, a_busy_path, confinement, privileged, rights,
-               other_storages, block_volume, application, kills, into_a_vm, the_tab], prepare=tenant_site.prepare)
+               other_storages, names_across_storages, block_volume, application, kills, into_a_vm, the_tab],
+              prepare=tenant_site.prepare)
