@@ -5,7 +5,6 @@
 set -euo pipefail
 here=$(cd "$(dirname "$(readlink -f "$0")")" && pwd)
 place=$1 suite=$2
-mirror=$(sed -n 's/^URIs: *//p' /etc/apt/sources.list.d/debian.sources 2>/dev/null | head -n 1)
 mkdir -p "$place"
 cd "$place"
 [ -e key ] || ssh-keygen -q -t ed25519 -N '' -f key
@@ -43,7 +42,7 @@ rm -rf root build disk.raw
 mmdebstrap --variant=minbase --components=main,contrib --include="$packages" \
     --aptopt='Acquire::Languages "none"' --dpkgopt=force-unsafe-io \
     --essential-hook="$prepare" --customize-hook="$finish" --skip=cleanup/apt/lists \
-    "$suite" root "$mirror"
+    "$suite" root
 
 [ "${VMLAB_ZFS:-yes}" = yes ] || exit 0
 
