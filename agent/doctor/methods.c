@@ -4,6 +4,7 @@
 #include "agent/doctor/facts.h"
 #include "agent/doctor/monitor.h"
 #include "agent/guest/inventory/guests.h"
+#include "agent/guest/inventory/mappings.h"
 #include "agent/guest/inventory/remote.h"
 #include "agent/guest/inventory/settings.h"
 #include "agent/guest/recovery/start_gate.h"
@@ -17,6 +18,7 @@
 #include "backend/base/each.h"
 #include "backend/base/text.h"
 #include "backend/doctor/doctor.h"
+#include "backend/guest/passthrough.h"
 #include "backend/guest/spec/spec.h"
 #include "backend/storage/filesystem/layer.h"
 #include "backend/wire/params/doctor.h"
@@ -261,25 +263,26 @@ typedef struct {
     const GuestDriver *driver;
     GuestSettings settings;
     char *native;
+    json_t *mappings; /* owns settings.mappings */
 } Probe;
 
 static void host_resource_probe_free(gpointer data)
 {
-    g_free(((Probe *)data)->native);
-    g_free(data);
+    Probe *probe = data;
+    g_free(probe->native);
+    json_decref(probe->mappings);
+    g_free(probe);
 }
 
-/* The subject of a device's obstacle may have a noun before its name. */
 static gboolean is_missing(const json_t *obstacles, const char *name)
 {
     if (!name)
         return FALSE;
 
-    g_autofree char *suffix = g_strconcat(" ", name, NULL);
     WIRE_EACH (guest_obstacle, obstacle, obstacles) {
         if (g_str_equal(obstacle.code, OBSTACLE_VLAN))
             continue; /* that bridge exists */
-        if (g_str_equal(obstacle.subject, name) || g_str_has_suffix(obstacle.subject, suffix))
+        if (g_str_equal(obstacle.subject, name))
             return TRUE;
     }
     return FALSE;
@@ -307,17 +310,14 @@ static gpointer list_devices_missing_host_resource(gpointer data, GError **error
                                       .starts = TRUE};
     g_autoptr(json_t) obstacles = guest_admission_list_obstacles(admission);
 
-    json_t *names = json_array();
+    json_t *names = guest_passthrough_name_missing(&probe->settings, spec);
     for (const GuestDiskSpec *disk = spec->disks; disk; disk = disk->next)
-        if (disk->source && is_missing(obstacles, disk->source) &&
+        if (is_missing(obstacles, disk->source) && !wire_array_has(names, disk->name) &&
             !is_disk_created_at_guest_start(disk))
             wire_array_add(names, disk->name);
     for (const GuestNicSpec *nic = spec->nics; nic; nic = nic->next)
         if (is_missing(obstacles, nic->network ? nic->network : nic->bridge))
             wire_array_add_printf(names, "net%d", (int)nic->index);
-    for (const GuestDeviceSpec *device = spec->devices; device; device = device->next)
-        if (is_missing(obstacles, device->source))
-            wire_array_add(names, device->name);
     return json_pack("{s:o}", "missing", names);
 }
 
@@ -334,7 +334,9 @@ static void serve_doctor_guest(Request *request)
 
     Probe *probe = g_new(Probe, 1);
     *probe = (Probe){guest->driver, agent_get_guest_settings(agent),
-                     g_strdup(guest->summary->native)};
+                     g_strdup(guest->summary->native), mappings_for_this_node(agent)};
+    probe->settings.mappings = probe->mappings;
+
     g_autofree char *key = g_strdup_printf("the resources of %s", guest->id);
     request_serve_in_worker(request, key, PROBE_DEADLINE, list_devices_missing_host_resource,
                             probe, host_resource_probe_free);

@@ -479,24 +479,41 @@ static gboolean is_host_device_present(const GuestSettings *settings, const Item
            (item->mapping || check_pci_id_unchanged(&found, item->id, NULL));
 }
 
+static gboolean is_needed_and_missing(const GuestSettings *settings, const Item *item)
+{
+    if (item->optional || !item->source)
+        return FALSE;
+    if (*item->source != '/' && !text_is_any(item->kind, "pci", "usb"))
+        return FALSE;
+    return !is_host_device_present(settings, item);
+}
+
 void guest_passthrough_find_missing(const GuestSettings *settings, const GuestSpec *spec,
                                     GPtrArray *lacks)
 {
     g_autoptr(GArray) items = list_passthrough_items(spec);
     ARRAY_EACH (Item, item, items) {
+        if (!is_needed_and_missing(settings, item))
+            continue;
+
         const char *noun = str_equal(item->kind, "pci")   ? "the PCI device "
                            : str_equal(item->kind, "usb") ? "the USB device "
                                                           : "";
-        if (item->optional || !item->source || (!*noun && *item->source != '/'))
-            continue;
-
-        if (!is_host_device_present(settings, item))
-            g_ptr_array_add(lacks, item->mapping
-                                       ? g_strconcat("the mapping ", item->mapping, NULL)
-                                       : g_strconcat(noun, item->source, NULL));
+        g_ptr_array_add(lacks, item->mapping ? g_strconcat("the mapping ", item->mapping, NULL)
+                                             : g_strconcat(noun, item->source, NULL));
     }
 
     list_missing_host_cpus_and_memory(spec, "nr", lacks);
+}
+
+json_t *guest_passthrough_name_missing(const GuestSettings *settings, const GuestSpec *spec)
+{
+    json_t *names = json_array();
+    g_autoptr(GArray) items = list_passthrough_items(spec);
+    ARRAY_EACH (Item, item, items)
+        if (is_needed_and_missing(settings, item))
+            wire_array_add(names, item->name);
+    return names;
 }
 
 void guest_passthrough_check_migration(const GuestSpec *spec, gboolean live,

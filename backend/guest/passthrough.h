@@ -46,6 +46,8 @@ void guest_passthrough_apply_mappings(const GuestDriver *driver, const GuestSett
  * spec may be another node's. */
 void guest_passthrough_find_missing(const GuestSettings *settings, const GuestSpec *spec,
                                     GPtrArray *lacks);
+/* Returns a new array with the guest's names for those devices and disks, such as "pci0". */
+json_t *guest_passthrough_name_missing(const GuestSettings *settings, const GuestSpec *spec);
 /* At a migration's source: adds obstacles for host resources that tie the guest to its node. */
 void guest_passthrough_check_migration(const GuestSpec *spec, gboolean live,
                                        MigrationVerdict *verdict);

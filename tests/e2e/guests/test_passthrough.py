@@ -209,8 +209,10 @@ def container(lab, rpc, admin):
     lab.run("rmdir", "/srv/local/gone", node="node2")
     refused("that vanishes, and the start names the remedy", "failed", "guest device-remove box /gone", other,
             "guest.start", guest="box")
+    same("Settings marks it", ["/gone"], other.call("doctor.guest", guest="box")["missing"])
     lab.run("mkdir", "/srv/local/gone", node="node2")
     other.call("mapping.remove", mapping="media", node="node2")
+    same("and a mapping that the node lacks", ["/media"], other.call("doctor.guest", guest="box")["missing"])
     refused("without it, it does not start", "not-found", "no mapping media on this node", other, "guest.start",
             guest="box")
 
