@@ -1,6 +1,7 @@
 #include "agent/storage/storages.h"
 
 #include "agent/core/alarms.h"
+#include "agent/core/events.h"
 #include "agent/core/inventory.h"
 #include "agent/core/metric.h"
 #include "agent/core/until.h"
@@ -469,12 +470,25 @@ static void submit_job(StorageTable *table, const char *key, guint deadline, Sto
                                                       .user = work});
 }
 
+static void on_storage_left(gpointer result, const GError *error, gpointer user)
+{
+    const StorageJob *work = user;
+    json_decref(result);
+    if (!error)
+        return;
+
+    event_log_add(work->table->agent->events, EVENT_WARNING, work->name, NULL,
+                  "%s may still be connected to the storage %s, which it no longer has: %s; "
+                  "disconnect it by hand, or reboot the node",
+                  work->table->agent->node, work->name, error->message);
+}
+
 /* Unmounts a removed storage, or logs out of it. */
 static void leave_storage(StorageTable *table, const char *name, json_t *document)
 {
     StorageJob *work = storage_job_new(name, document, "leave", LIST_SECONDS);
     submit_job(table, name, VOLUMES_DEADLINE, work, run_storage_query_in_worker, wire_json_free,
-               NULL);
+               on_storage_left);
 }
 
 static void submit_storage_usage_query(StorageTable *table, Entry *entry)

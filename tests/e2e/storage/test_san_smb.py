@@ -58,6 +58,14 @@ def lvm(lab, rpc):
     return volume
 
 
+def removal_in_use(lab, rpc):
+    rpc.call("storage.remove", storage="big", confirm="big")
+    with open(f"/dev/gantry-iscsi/san/{lun(2)}", "rb"):
+        rpc.call("storage.remove", storage="san", confirm="san")
+        becomes("a node that cannot log out says so", True,
+                lambda: "may still be connected to the storage san" in lab.run("gantry", "event", "ls"))
+
+
 def cifs(lab, rpc, source):
     kernel_lab.serve_smb(lab)
     os.mkdir("/run/smb/gantry")
@@ -92,6 +100,7 @@ def test(lab):
     same("and nothing is left in its group", "", lab.run("lvs", "--noheadings", "big"))
     same("no password is in the agent's files or log", "",
          lab.try_run("grep", "-rlF", SECRET, "/var/lib/gantry", "/etc/gantry", kernel_lab.LOG).stdout)
+    removal_in_use(lab, rpc)
 
 
 kernel_lab.run(test)
