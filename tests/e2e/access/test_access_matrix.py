@@ -202,6 +202,9 @@ def networks(call):
         until(lambda: (call.root.call("network.list")["trial"] or {}).get("in_force"), "the change is in force")
         call("network.confirm", task=task, idle=False)
 
+    def lease():
+        return json.loads(call.root.call("backup.settings")["documents"].get("vnet/address/lan/10.9.0.2", "{}"))
+
     call.lab.sh("ip link add spare type veth peer name other && printf 'auto spare\\niface spare inet manual\\n' "
                 ">>/etc/network/interfaces")
     bridge = {"network": "vmbr7", "options": ["bridge-ports=none"]}
@@ -234,7 +237,9 @@ def networks(call):
     call("vnet.unforward", vnet="lan", port=8080)
     call("guest.nic_set", **BOX, nic="net0", mtu=1400)
     call("guest.nic_remove", **BOX, nic="net0")
+    until(lambda: "guest" not in lease(), "the agent frees the address")
     call("vnet.remove", vnet="lan")
+    until(lambda: not lease(), "and forgets it")
 
 
 def firewall(call):
