@@ -3,7 +3,6 @@
 # it recommends, an SSH server, and one network card that asks DHCP. Root logs in with DIRECTORY/key.
 set -euo pipefail
 place=$1 suite=$2
-mirror=$(sed -n 's/^URIs: *//p' /etc/apt/sources.list.d/debian.sources 2>/dev/null | head -n 1)
 mkdir -p "$place"
 cd "$place"
 [ -e key ] || ssh-keygen -q -t ed25519 -N '' -f key
@@ -34,5 +33,5 @@ rm -rf --one-file-system root.new
 mmdebstrap --variant=standard --include=linux-image-amd64,openssh-server,zstd \
     --aptopt='APT::Install-Recommends "true"' --aptopt='Acquire::Languages "none"' --dpkgopt=force-unsafe-io \
     --essential-hook="$prepare" --customize-hook="$finish" --skip=cleanup/apt/lists \
-    "$suite" root.new "$mirror"
+    "$suite" root.new
 mv root.new root
